@@ -55,7 +55,7 @@ export interface SessionOptions {
   /** Ends the subcommand after an uncaught error of the user's module. By default, the process exits at once. */
   readonly crashed?: () => void
   /** How long to wait for the cluster's first answer; at least 5 s, which is the default. */
-  readonly answerWithinMs?: number | undefined
+  readonly responseWithinMs?: number | undefined
   /** Whether the subcommand runs also if the coordination topic is missing, has wrong settings or may not be read. */
   readonly takesAnyTopic?: boolean
   /** How long closing the client may take, in ms. Called when the subcommand is done. */
@@ -63,7 +63,7 @@ export interface SessionOptions {
 }
 
 /** How long to wait for the cluster's first answer if the subcommand does not wait longer. */
-const answerWithinMs = 5_000
+const responseWithinMs = 5_000
 
 /** The shortest member id fits beside the longest name of a fleet. A cluster without topics has empty fleets. */
 export const fleetSession = { client: { createTopic: false, memberId: '-' }, takesAnyTopic: true } as const
@@ -100,7 +100,7 @@ async function withClient<T>(
   const more = {
     ...(flags.topic === undefined ? {} : { topic: flags.topic }),
     // A request is given up after 5 s by default, and with it the connection that it waits for.
-    ...(connectionTimeoutMs < answerWithinMs ? {} : { requestTimeoutMs: connectionTimeoutMs + 1_000 }),
+    ...(connectionTimeoutMs < responseWithinMs ? {} : { requestTimeoutMs: connectionTimeoutMs + 1_000 }),
   }
   const client = await reachCluster({
     brokers: source.brokers,
@@ -110,12 +110,12 @@ async function withClient<T>(
     },
     ask: (client, signal, timeoutMs) => checkTopic(client, options, { signal, timeoutMs }),
     reachTimeoutMs: Math.max(
-      answerWithinMs,
+      responseWithinMs,
       connectionTimeoutMs + 1_000,
-      options.answerWithinMs ?? 0,
+      options.responseWithinMs ?? 0,
       flags.typedTimeoutMs ?? 0,
     ),
-    explainAfterMs: answerWithinMs,
+    explainAfterMs: responseWithinMs,
     signal: options.signal,
     printMessage,
   })

@@ -10,7 +10,7 @@ import type { ApiRequest, ApiResponse } from '../kafka/requests/api-table.js'
 import { readingOf, type TopicPartition } from '../kafka/requests/at-leader.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
 import { dispositionOf, isTopicForbidden, isUndecidedOffset, ownCode } from '../kafka/requests/error-table.js'
-import { checkAnswer, isUnserved, OperatingFailure } from '../kafka/requests/failures.js'
+import { checkResponse, isUnserved, OperatingFailure } from '../kafka/requests/failures.js'
 import { backoffMs } from '../kafka/requests/retry.js'
 import { nameOf, persist, type Source } from '../kafka/requests/source.js'
 import { servesUpTo } from '../kafka/requests/versions.js'
@@ -230,8 +230,8 @@ export class Group {
   async #stateOf(wanted: ReadonlyMap<string, ReadonlySet<number>>): Promise<GroupSnapshot> {
     if (await this.hasConsumers()) return { hasConsumers: true, offsets: new Map() }
     const topics = [...wanted].map(([topic, partitions]) => ({ topic, partitions: [...partitions] }))
-    const answer = await this.#ask<'OffsetFetch'>({ api: 'OffsetFetch', groupId: this.id, topics })
-    const offsets = answer.topics.flatMap(({ topic, partitions }) =>
+    const response = await this.#ask<'OffsetFetch'>({ api: 'OffsetFetch', groupId: this.id, topics })
+    const offsets = response.topics.flatMap(({ topic, partitions }) =>
       partitions.map((stored) => [nameOf({ topic, partition: stored.partition }), stored] as const),
     )
     return { hasConsumers: false, offsets: new Map(offsets) }
@@ -241,9 +241,9 @@ export class Group {
     const attempted = { operation: 'Read', resource: `group '${this.id}'` }
     const key = { keyType: 'group', key: this.id } as const
     const deadline = this.#cluster.deadline(1)
-    const answer = await this.#cluster.coordinators.ask<A>(key, 'work', request, ownCode, attempted, deadline)
-    if (answer.disposition !== 'absent') checkAnswer(request.api, answer.errorCode, attempted)
-    return answer.response
+    const response = await this.#cluster.coordinators.ask<A>(key, 'work', request, ownCode, attempted, deadline)
+    if (response.disposition !== 'absent') checkResponse(request.api, response.errorCode, attempted)
+    return response.response
   }
 }
 
@@ -257,7 +257,7 @@ function offsetsIn(
     const name = nameOf({ topic, partition })
     const stored = offsets.get(name)
     if (stored === undefined) throw new OperatingFailure(`OffsetFetch did not answer for ${name}`)
-    if (!isUndecidedOffset(stored.errorCode)) checkAnswer('OffsetFetch', stored.errorCode, readingOf({ topic }))
+    if (!isUndecidedOffset(stored.errorCode)) checkResponse('OffsetFetch', stored.errorCode, readingOf({ topic }))
     return stored
   })
 }

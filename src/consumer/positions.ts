@@ -73,7 +73,7 @@ export async function notesTopicForPositions(services: Services, role: string): 
     const deadline = cluster.deadline(3)
     await ensureTopic(cluster, spec, deadline)
     const asked = await new Survey(cluster).metadata([spec.topic], deadline)
-    if (asked.kind !== 'answered')
+    if (asked.kind !== 'responded')
       throw retriableError(
         `Topic '${spec.topic}' could not be looked up: ${asked.reason}; check the brokers, and try again`,
       )

@@ -22,7 +22,7 @@ export interface LeaseEvidence {
    */
   readonly startedAt: number
   /** Monotonic ms at which the coordinator said so. */
-  readonly answeredAt: number
+  readonly respondedAt: number
   /** When the lease was appended, by the clock of the partition's leader, which may differ from the coordinator's. */
   readonly appendedAt: number
   readonly lengthMs: number
@@ -100,7 +100,7 @@ export function leaseEndOf(lease: LeaseEvidence, bounds: ClockBounds): LeaseEnd 
   const endOf = (writtenAt: number): number => writtenAt + lease.lengthMs - offset
   const byStart = endOf(lease.startedAt)
   // An append time in the coordinator's future comes from a clock that is ahead.
-  const expiresAt = lease.appendedAt <= lease.answeredAt + bounds.most ? endOf(lease.appendedAt) : byStart
+  const expiresAt = lease.appendedAt <= lease.respondedAt + bounds.most ? endOf(lease.appendedAt) : byStart
   return { expiresAt, heldUntil: Math.min(byStart, expiresAt), expiredFrom: Math.max(byStart, expiresAt) }
 }
 
@@ -112,16 +112,16 @@ function isSettled(lease: LeaseEvidence, bounds: ClockBounds): boolean {
  * A start bounds the clock for its own lease alone, because a former coordinator with another clock may have recorded
  * it.
  */
-function offsetFor({ startedAt, answeredAt }: LeaseEvidence, { least }: ClockBounds): number {
-  return Math.max(least, startedAt - answeredAt)
+function offsetFor({ startedAt, respondedAt }: LeaseEvidence, { least }: ClockBounds): number {
+  return Math.max(least, startedAt - respondedAt)
 }
 
 /**
  * The least offset at which the lease was over when it was looked up. A status is of that instant, and not of the last
  * probe's.
  */
-function offsetIfOver({ startedAt, answeredAt, appendedAt, lengthMs }: LeaseEvidence): number {
-  return Math.max(startedAt, appendedAt) + lengthMs - answeredAt
+function offsetIfOver({ startedAt, respondedAt, appendedAt, lengthMs }: LeaseEvidence): number {
+  return Math.max(startedAt, appendedAt) + lengthMs - respondedAt
 }
 
 function contains({ least, most }: ClockBounds, offset: number): boolean {

@@ -20,7 +20,7 @@ export interface Lookup {
   /** Monotonic ms. */
   readonly sentAt: number
   /** Monotonic ms. */
-  readonly answeredAt: number
+  readonly respondedAt: number
 }
 
 /**

@@ -55,7 +55,7 @@ export function judgeStranger(
   const pair: HeaderPair = lookup.found
     ? { producerId: lookup.producerId, producerEpoch: lookup.producerEpoch }
     : { producerId: -1n, producerEpoch: -1 }
-  const since = memory?.since ?? lookup.answeredAt
+  const since = memory?.since ?? lookup.respondedAt
   const giveUpAt = Math.max(context.slot, since) + context.leaseMs
   const verdict = now >= giveUpAt ? 'mint' : 'wait'
 
@@ -65,8 +65,8 @@ export function judgeStranger(
     memory.pair.producerEpoch === pair.producerEpoch &&
     (lastErrorAt === undefined || lastErrorAt < memory.stoodSince)
   if (!unbroken) {
-    const fresh: StrangerMemory = { since, pair, stoodSince: lookup.answeredAt, stoodLongEnough: false }
-    return { verdict, until: Math.min(lookup.answeredAt + standMs, giveUpAt), memory: fresh }
+    const fresh: StrangerMemory = { since, pair, stoodSince: lookup.respondedAt, stoodLongEnough: false }
+    return { verdict, until: Math.min(lookup.respondedAt + standMs, giveUpAt), memory: fresh }
   }
   if (memory.stoodLongEnough) return { verdict: 'mint', until: now, memory }
   const stoodLongEnough = lookup.sentAt - memory.stoodSince >= standMs

@@ -51,12 +51,12 @@ async function askEach<T>(
   for (const { topic, partitionsNamed } of sends) {
     if (partitionsNamed > (named.get(topic) ?? -1)) named.set(topic, partitionsNamed)
   }
-  const answers = await Promise.allSettled([...named].map(([topic, atLeast]) => ask(topic, atLeast)))
-  const byTopic = new Map([...named.keys()].map((topic, index) => [topic, answers[index]]))
+  const responses = await Promise.allSettled([...named].map(([topic, atLeast]) => ask(topic, atLeast)))
+  const byTopic = new Map([...named.keys()].map((topic, index) => [topic, responses[index]]))
   return (topic) => {
-    const answer = byTopic.get(topic)
-    if (answer?.status !== 'fulfilled') throw answer?.reason
-    return answer.value
+    const response = byTopic.get(topic)
+    if (response?.status !== 'fulfilled') throw response?.reason
+    return response.value
   }
 }
 

@@ -46,7 +46,7 @@ export interface TermStanding {
 export interface LeaseTimes {
   readonly deadline: number
   readonly budgetDeadline: number
-  readonly answersDeadline: number
+  readonly responseDeadline: number
   readonly remainingMs: number
   readonly isRenewalHalfDue: boolean
   confirm(sentAt: Instant, startedAt: number): void

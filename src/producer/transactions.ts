@@ -30,7 +30,7 @@ import { PlacementCheck } from './placement-check.js'
 import { refusedError } from './refusals.js'
 import type { LeaseTimes, TermIdentity, TermStanding, TermView, WedgeWatch } from './term-view.js'
 
-type WriteDeadline = Required<Pick<Deadline, 'expiresAt' | 'answersUntil' | 'replicationTimeoutMs'>>
+type WriteDeadline = Required<Pick<Deadline, 'expiresAt' | 'responsesUntil' | 'replicationTimeoutMs'>>
 
 export type Fill<T> = (transaction: Transaction, deadline: WriteDeadline) => Promise<T>
 
@@ -94,12 +94,17 @@ export class Transactions {
    * Commits the records and offsets of the calls atomically. Their positions are worked out while the broker commits.
    */
   commit(shared: Accumulator): Promise<unknown> {
-    const fill: Fill<readonly Appended[]> = (transaction, { expiresAt, answersUntil, replicationTimeoutMs }) => {
+    const fill: Fill<readonly Appended[]> = (transaction, { expiresAt, responsesUntil, replicationTimeoutMs }) => {
       const entries = this.compressed(shared.entries)
       // The lease goes in the same Produce, which saves a round trip.
       const all = this.#clock.isRenewalHalfDue ? [...entries, this.#leaseEntry()] : entries
       // Group commit waits for an unknown topic outside the lane.
-      return this.write(transaction, shared, all, { expiresAt, answersUntil, replicationTimeoutMs, unknownTopicMs: 0 })
+      return this.write(transaction, shared, all, {
+        expiresAt,
+        responsesUntil,
+        replicationTimeoutMs,
+        unknownTopicMs: 0,
+      })
     }
     return this.run(this.#clock.budgetDeadline, fill, (appended) => shared.appendedAt(appended))
   }
@@ -174,7 +179,7 @@ export class Transactions {
       const result = await fill(transaction, {
         replicationTimeoutMs: replicationTimeoutMs(settings, this.#won.policy),
         expiresAt: Math.min(until, this.#clock.deadline),
-        answersUntil: this.#clock.answersDeadline,
+        responsesUntil: this.#clock.responseDeadline,
       })
       const carriesLease = transaction.enlistedAt(settings.topic, partition) !== undefined
       const isRenewal = !transaction.begun

@@ -35,8 +35,8 @@ export async function readLateMarkers(
     })
     if (open.length === 0 || runtime.monotonicNow() >= giveUpAt) return
     // Quick repetitions help a coordinator that writes markers, but each would dial a crashed one again.
-    const isAnswered = open.every(({ role }) => lookups.has(role))
-    const delayMs = isAnswered ? concurrentTransactionsDelayMs(busy++) : backoffMs(runtime, failures++)
+    const hasResponse = open.every(({ role }) => lookups.has(role))
+    const delayMs = hasResponse ? concurrentTransactionsDelayMs(busy++) : backoffMs(runtime, failures++)
     await pause(runtime, delayMs, { ...deadline, expiresAt: giveUpAt })
   }
 }

@@ -13,7 +13,7 @@ import { jsonSchema } from './json/schema.js'
 import type { CodecOptions, RegistrySettings } from './options.js'
 import { outlineOf } from './protobuf/outline.js'
 import { untypedSchema } from './protobuf/schema.js'
-import { requestSchema, type SchemaAnswer } from './requests.js'
+import { requestSchema, type SchemaResponse } from './requests.js'
 import { type Rules, rulesOf } from './rules.js'
 import type { Schema, WarnOnce } from './schemas.js'
 
@@ -40,9 +40,9 @@ export async function lookUpVersion(
   subject: string,
   { version, signal }: CodecOptions,
 ): Promise<{ readonly schemaId: number; readonly scope: Scope | undefined }> {
-  const answer = await request(settings, versionPath(subject, version ?? 'latest'), deadlineOf(settings, signal))
+  const response = await request(settings, versionPath(subject, version ?? 'latest'), deadlineOf(settings, signal))
   // For a subject without a context, the registry may answer with one of another context.
-  return { schemaId: Number(answer.id), scope: scopeOf(answer.subject) ?? scopeOf(subject) }
+  return { schemaId: Number(response.id), scope: scopeOf(response.subject) ?? scopeOf(subject) }
 }
 
 /** All requests share one deadline. @throws `REGISTRY`, `UNSUPPORTED` */
@@ -56,11 +56,11 @@ export async function lookUpSchema(
   const path = typeof id === 'number' ? `/schemas/ids/${id}${query}` : `/schemas/guids/${id}`
   const name = `Schema ${id} of ${settings.url}${scope ? ` in the context ${scope.context}` : ''}`
   try {
-    const answer = await request(settings, path, deadline)
-    const references = await referencesOf(settings, answer, scopeOf(answer.subject) ?? scope, deadline)
+    const response = await request(settings, path, deadline)
+    const references = await referencesOf(settings, response, scopeOf(response.subject) ?? scope, deadline)
     const warn = warningsOf(settings, name, id)
-    const schema = await compile(settings, id, answer, references, warn)
-    return { schema, rules: rulesOf(name, answer, [answer.schema, ...references.map(({ text }) => text)], warn) }
+    const schema = await compile(settings, id, response, references, warn)
+    return { schema, rules: rulesOf(name, response, [response.schema, ...references.map(({ text }) => text)], warn) }
   } catch (cause) {
     if (isCoordinationError(cause)) throw cause
     const message = `${name} cannot be compiled (${thrownText(cause)}); correct the schema in the registry. If it is valid Avro or JSON Schema, pass what it needs in the option avro or json`
@@ -71,34 +71,34 @@ export async function lookUpSchema(
 async function compile(
   settings: RegistrySettings,
   id: Schema['id'],
-  answer: SchemaAnswer,
+  response: SchemaResponse,
   references: readonly Reference[],
   warn: WarnOnce,
 ): Promise<Schema> {
-  if (answer.schemaType === 'PROTOBUF') return untypedSchema(id, outlineOf(answer.schema))
-  if (answer.schemaType === 'JSON') {
+  if (response.schemaType === 'PROTOBUF') return untypedSchema(id, outlineOf(response.schema))
+  if (response.schemaType === 'JSON') {
     const named = new Map<string, unknown>(references.map(({ name, text }) => [name, JSON.parse(text)]))
-    const compiled = await compileJson(JSON.parse(answer.schema), named, settings.json ?? {})
+    const compiled = await compileJson(JSON.parse(response.schema), named, settings.json ?? {})
     return jsonSchema(id, compiled, warn, settings.jsonBigInts)
   }
   // The default of a long may be beyond 2^53.
   const exact = (text: string): unknown => replaceLargeIntegers(text, JSON.parse(text), BigInt)
   // One subject may define several types, and be referred to by each of their names.
   const distinct = [...new Set(references.map(({ text }) => text))].map(exact)
-  const compiled = compileAvro(await avscOfPackage(), exact(answer.schema), distinct, settings.avro ?? {})
+  const compiled = compileAvro(await avscOfPackage(), exact(response.schema), distinct, settings.avro ?? {})
   return avroSchema(id, compiled, warn, settings.avroBytes)
 }
 
 /** Each reference comes after those that it needs. */
 async function referencesOf(
   settings: RegistrySettings,
-  answer: SchemaAnswer,
+  response: SchemaResponse,
   scope: Scope | undefined,
   deadline: Deadline,
   visited = new Set<string>(),
 ): Promise<readonly Reference[]> {
   let found: readonly Reference[] = []
-  for (const { name, subject, version } of (answer.references ?? []) as Record<string, string>[]) {
+  for (const { name, subject, version } of (response.references ?? []) as Record<string, string>[]) {
     const qualified = scope && !subject?.startsWith(':.') ? scope.context + subject : String(subject)
     // A schema still needs a reference that was soft-deleted.
     const path = `${versionPath(qualified, String(version))}?deleted=true`
@@ -111,11 +111,11 @@ async function referencesOf(
   return found
 }
 
-async function request(settings: RegistrySettings, path: string, deadline: Deadline): Promise<SchemaAnswer> {
+async function request(settings: RegistrySettings, path: string, deadline: Deadline): Promise<SchemaResponse> {
   const url = settings.url + path
-  const answer = await requestSchema(settings, url, deadline)
-  const type = answer.schemaType ?? 'AVRO'
-  if (type === 'AVRO' || type === 'JSON' || type === 'PROTOBUF') return answer
+  const response = await requestSchema(settings, url, deadline)
+  const type = response.schemaType ?? 'AVRO'
+  if (type === 'AVRO' || type === 'JSON' || type === 'PROTOBUF') return response
   const message = `The schema at ${url} is of type ${type}; use Avro, JSON Schema or Protobuf, or give send a codec of your own`
   throw coordinationError('UNSUPPORTED', message, { wanted: 'Avro, JSON Schema or Protobuf' })
 }

@@ -7,7 +7,7 @@ import { type Deadline, waitWithin } from '../kafka/requests/deadline.js'
 import { retry, untilAborted } from '../kafka/requests/retry.js'
 import type { RegistrySettings } from './options.js'
 
-export interface SchemaAnswer {
+export interface SchemaResponse {
   readonly schema: string
   /** Absent for Avro. */
   readonly schemaType?: string
@@ -15,7 +15,7 @@ export interface SchemaAnswer {
   readonly [field: string]: unknown
 }
 
-const maxAnswerBytes = 16 * 2 ** 20
+const maxResponseBytes = 16 * 2 ** 20
 
 const remedies: Readonly<Record<number, string>> = {
   401: '; check the option auth',
@@ -28,7 +28,7 @@ export async function requestSchema(
   settings: RegistrySettings,
   url: string,
   deadline: Deadline,
-): Promise<SchemaAnswer> {
+): Promise<SchemaResponse> {
   const { runtime, timeoutMs } = settings
   const over = new AbortController()
   const silence = `did not answer within timeoutMs (${timeoutMs} ms); check that it is up, or raise timeoutMs`
@@ -38,9 +38,9 @@ export async function requestSchema(
     if (isCoordinationError(error, 'REGISTRY') && !error.retriable) throw error
     failure = isCoordinationError(error, 'REGISTRY') ? error : unreachableError(url, error)
   }
-  const wait = waitWithin<SchemaAnswer>(runtime, deadline, () => failure)
+  const wait = waitWithin<SchemaResponse>(runtime, deadline, () => failure)
   const ask = (): void => {
-    const step = (): Promise<SchemaAnswer> => requestOnce(settings, url, over.signal)
+    const step = (): Promise<SchemaResponse> => requestOnce(settings, url, over.signal)
     retry(runtime, untilAborted(over.signal), { check }, step).then(wait.resolve, wait.reject)
   }
   ask()
@@ -53,7 +53,7 @@ export async function requestSchema(
   })
 }
 
-async function requestOnce(settings: RegistrySettings, url: string, signal: AbortSignal): Promise<SchemaAnswer> {
+async function requestOnce(settings: RegistrySettings, url: string, signal: AbortSignal): Promise<SchemaResponse> {
   const authorization = await settings.authorization()
   const headers = {
     accept: 'application/vnd.schemaregistry.v1+json, application/json',
@@ -70,7 +70,8 @@ async function requestOnce(settings: RegistrySettings, url: string, signal: Abor
   let bytes = 0
   for await (const chunk of response) {
     bytes += chunk.length
-    if (bytes > maxAnswerBytes) throw registryError(url, 'answered with more than 16 MiB; check the option url', status)
+    if (bytes > maxResponseBytes)
+      throw registryError(url, 'answered with more than 16 MiB; check the option url', status)
     chunks.push(chunk)
   }
   const body = fieldsOf(Buffer.concat(chunks))

@@ -3,7 +3,7 @@
 import { coordinationError } from '../base/errors.js'
 import { isObject } from '../base/option-checks.js'
 import { descriptorIn } from './protobuf/outline.js'
-import type { SchemaAnswer } from './requests.js'
+import type { SchemaResponse } from './requests.js'
 import type { WarnOnce } from './schemas.js'
 
 /** Both throw `UNSUPPORTED`. */
@@ -13,13 +13,13 @@ export interface Rules {
 }
 
 /** `texts` are the schema and its references. */
-export function rulesOf(name: string, answer: SchemaAnswer, texts: readonly string[], warn: WarnOnce): Rules {
-  const { domainRules, encodingRules } = isObject(answer.ruleSet) ? answer.ruleSet : ({} as Record<string, unknown>)
-  const tagged = [...texts, JSON.stringify(answer.metadata ?? {})]
+export function rulesOf(name: string, response: SchemaResponse, texts: readonly string[], warn: WarnOnce): Rules {
+  const { domainRules, encodingRules } = isObject(response.ruleSet) ? response.ruleSet : ({} as Record<string, unknown>)
+  const tagged = [...texts, JSON.stringify(response.metadata ?? {})]
   // Protobuf has two kinds of quotes, and a descriptor has none.
   const isUsed = (tag: unknown): boolean =>
     tagged.some((text) =>
-      answer.schemaType === 'PROTOBUF'
+      response.schemaType === 'PROTOBUF'
         ? (descriptorIn(text)?.includes(String(tag)) ?? [`"${tag}"`, `'${tag}'`].some((form) => text.includes(form)))
         : text.includes(JSON.stringify(tag)),
     )

@@ -14,7 +14,7 @@ export interface RequestObserver {
   /** A broker that gets the requests for a seed, on the channel `probe`. */
   inPlaceOfSeed(): Node | undefined
   sent(to: Node | 'seed', channel: ChannelName, api: string): void
-  answered(by: Node | 'seed', clusterId: string | null): void
+  responded(by: Node | 'seed', clusterId: string | null): void
   /** The broker cannot be reached or did not answer in time. */
   silent(broker: Node | 'seed', failure: RequestFailure, channel: ChannelName): void
 }
@@ -25,7 +25,7 @@ export function closableConnection(
   times: ResponseTimes,
 ): ClusterConnection {
   let isClosed = false
-  let hasAnswer = false
+  let hasResponse = false
   cluster.timeDials?.(() => times.timeDial())
   return {
     responseMs: () => times.responseMs,
@@ -39,18 +39,18 @@ export function closableConnection(
       // A broker holds a Fetch on purpose, so its time says nothing.
       const endTiming = node === 'seed' ? times.timeLookup() : request.api === 'Fetch' ? undefined : times.timeOther()
       return cluster.request(node, channel, request, options).then(
-        (answer) => {
-          hasAnswer = true
+        (response) => {
+          hasResponse = true
           endTiming?.(true)
-          observer.answered(watcher ? node : 'seed', 'clusterId' in answer ? answer.clusterId : null)
-          return answer
+          observer.responded(watcher ? node : 'seed', 'clusterId' in response ? response.clusterId : null)
+          return response
         },
         (error: unknown) => {
           endTiming?.(false)
           if (!(error instanceof RequestFailure)) throw error
           // A listener that requires SASL accepts the connection of a client without it, and closes it at the first
           // request.
-          const isShutOut = error.kind === 'closed' && !hasAnswer && !isClosed
+          const isShutOut = error.kind === 'closed' && !hasResponse && !isClosed
           if (isShutOut || error.kind === 'timeout' || error.kind === 'unreachable')
             watcher?.silent(node, error, channel)
           throw error

@@ -33,7 +33,7 @@ export class RequestFailures {
   /** The names of the brokers whose requests have failed since `#failingSince`. */
   readonly #failing = new Set<string>()
   /** Whether an address in the user's list has answered since then, so that a part of the cluster is up. */
-  #hasSeedAnswered = false
+  #hasSeedResponded = false
   #hasAlerted = false
   #waitingSince: number | undefined
   /** The first advertised address that was asked; null once any has answered. */
@@ -103,7 +103,7 @@ export class RequestFailures {
     this.#hasAlerted = true
     const seconds = Math.round((now - this.#failingSince) / 1_000)
     const named = `Kafka ${[...this.#failing].join(' and ')} ${this.#failing.size > 1 ? 'have' : 'has'} not`
-    const message = `${this.#hasSeedAnswered ? named : 'No Kafka broker has'} answered for ${seconds} s${this.#unreached ? ' at its advertised address' : ''}: ${error.message}; trying again. Check the brokers and the network`
+    const message = `${this.#hasSeedResponded ? named : 'No Kafka broker has'} answered for ${seconds} s${this.#unreached ? ' at its advertised address' : ''}: ${error.message}; trying again. Check the brokers and the network`
     this.#diagnostics.alert({}, message)
   }
 
@@ -123,9 +123,9 @@ export class RequestFailures {
    * A broker answered. An answer to the address in the user's list clears no broker's failure: the addresses that
    * brokers advertise may still be wrong.
    */
-  noteAnswer(from: Node | 'seed'): void {
-    this.#hasSeedAnswered = from === 'seed' && this.#failing.size > 0
-    if (this.#hasSeedAnswered) return
+  noteResponse(from: Node | 'seed'): void {
+    this.#hasSeedResponded = from === 'seed' && this.#failing.size > 0
+    if (this.#hasSeedResponded) return
     this.#failing.clear()
     this.#failingSince = undefined
     this.#hasAlerted = false

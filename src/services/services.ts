@@ -102,21 +102,21 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
   const removedBrokers = new RemovedBrokers({ runtime, cluster: () => cluster, removed: forget })
   const clusterIds = new Set<string>()
   const observer: RequestObserver = {
-    inPlaceOfSeed: () => removedBrokers.answering,
+    inPlaceOfSeed: () => removedBrokers.responding,
     sent: (to, channel, api) => {
       failures.noteSent(api, to)
       if (to !== 'seed') removedBrokers.noteRequest(to, channel)
     },
-    answered: (by, clusterId) => {
-      failures.noteAnswer(by)
-      if (by !== 'seed') removedBrokers.noteAnswer(by)
+    responded: (by, clusterId) => {
+      failures.noteResponse(by)
+      if (by !== 'seed') removedBrokers.noteResponse(by)
       if (clusterId === null || clusterIds.size > 1 || clusterIds.add(clusterId).size < 2) return
       const message = `This client has reached two Kafka clusters, with the ids ${[...clusterIds].join(' and ')}. If the first was replaced, as when a dev broker restarts, restart this process. If both are running, a role can have a leader in each: run \`mandate doctor\`, and correct the list of brokers or advertised.listeners`
       diagnostics.alert({}, message)
     },
     silent: (broker, failure, channel) => {
       // A limit on connections can turn a probe away, and would then also stop the lookups of what is forgotten.
-      if (broker !== 'seed' && channel === 'probe' && removedBrokers.hasJustAnswered(broker)) return
+      if (broker !== 'seed' && channel === 'probe' && removedBrokers.hasJustResponded(broker)) return
       failures.note(broker, failure)
       // Otherwise each role and partition would spend a request timeout of its own on finding out that the broker is
       // dead.

@@ -52,7 +52,7 @@ export class ServerDrain {
   })
   #isDraining = false
   /** Pipelined requests that came behind a response which had already announced the end of its connection. */
-  #unanswerable = 0
+  #cannotRespond = 0
   #changed: (() => void) | undefined
 
   constructor(runtime: Runtime, servers: readonly Server[], orphanWait: OrphanWait) {
@@ -110,7 +110,7 @@ export class ServerDrain {
         `The shutdown waited ${Math.round(this.#runtime.monotonicNow() - beganAt)} ms for responses whose clients have disconnected, and continues without ${this.#orphans.running} of them; end each response even if its client has disconnected: see docs/guides/shutdown.md#end-a-response-whose-caller-has-gone`,
       )
     }
-    const cut = this.#awaitedByCallers + this.#unanswerable
+    const cut = this.#awaitedByCallers + this.#cannotRespond
     for (const server of this.#servers) stopListening(server)
     for (const [name, listener] of this.#channels) unsubscribe(name, listener)
     for (const socket of this.#connections.keys()) socket.destroy()
@@ -152,7 +152,7 @@ export class ServerDrain {
       // Only the last response of a connection may close it.
       const previous = [...responses].at(-1)
       if (previous?.headersSent && !previous.shouldKeepAlive) {
-        this.#unanswerable += 1
+        this.#cannotRespond += 1
         return
       }
       if (previous !== undefined) previous.shouldKeepAlive = true

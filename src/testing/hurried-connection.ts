@@ -17,12 +17,12 @@ export class HurriedConnection extends ForwardingConnection {
     request: ApiRequest<A> & { readonly api: A },
     options: RequestOptions,
   ): Promise<ApiResponse<A>> {
-    const answer = super.request<A>(node, channel, request, options)
+    const response = super.request<A>(node, channel, request, options)
     const asked: ApiRequest<ApiName> = request
-    if (asked.api !== 'FetchCommitted' || node === 'seed') return answer
+    if (asked.api !== 'FetchCommitted' || node === 'seed') return response
     const poll = { isHurried: false }
     this.#polls.set(node.id, poll)
-    return answer.catch((error: unknown) => {
+    return response.catch((error: unknown) => {
       if (!poll.isHurried) throw error
       const atOnce = { ...asked, maxWaitMs: 0 }
       return super.request<'FetchCommitted'>(node, channel, atOnce, options) as Promise<ApiResponse<A>>

@@ -153,8 +153,8 @@ export class CoordinationLog {
   }
 
   /** Monotonic instant of the last good answer of the role's partition. */
-  lastAnswerAt(role: Role): number | undefined {
-    return this.#tailer.lastAnswerAt(this.partitionOf(role))
+  lastResponseAt(role: Role): number | undefined {
+    return this.#tailer.lastResponseAt(this.partitionOf(role))
   }
 
   /** @throws `TOPIC` once the topic was deleted, made again or given partitions. */

@@ -26,17 +26,19 @@ export function judgeBrokers(
   transactionTimeoutMs: number,
 ): readonly Judgement[] {
   const findings = brokers.flatMap(({ node, versions, settings }) =>
-    versions.kind === 'answered'
+    versions.kind === 'responded'
       ? [
           ...judgeVersions(node, versions.value, sent),
           ...judgeVerification(node, versions.value, settings),
-          ...(settings.kind === 'answered' ? judgeBrokerSettings(node, settings.value, transactionTimeoutMs) : []),
+          ...(settings.kind === 'responded' ? judgeBrokerSettings(node, settings.value, transactionTimeoutMs) : []),
         ]
       : [unreachable(node, versions.reason)],
   )
   // A permission counts for the whole cluster, so one finding is enough.
-  const unread = brokers.find(({ versions, settings }) => versions.kind === 'answered' && settings.kind !== 'answered')
-  if (unread !== undefined && unread.settings.kind !== 'answered') {
+  const unread = brokers.find(
+    ({ versions, settings }) => versions.kind === 'responded' && settings.kind !== 'responded',
+  )
+  if (unread !== undefined && unread.settings.kind !== 'responded') {
     findings.push(notChecked("the brokers' settings", unread.settings))
   }
   return [...findings, ...judgeTransactionVersion(brokers)]
@@ -59,11 +61,11 @@ export function judgeServer(clusterId: string | null): readonly Judgement[] {
 }
 
 /** Compares the cluster ids. An advertised address without a response has the finding `broker-unreachable` instead. */
-export function judgeIds(answers: ReadonlyMap<Node, Asked<string | null>>): readonly Judgement[] {
+export function judgeIds(responses: ReadonlyMap<Node, Asked<string | null>>): readonly Judgement[] {
   const places = new Map<string | null, readonly string[]>()
   const unchecked: Judgement[] = []
-  for (const [node, asked] of answers) {
-    if (asked.kind === 'answered') places.set(asked.value, [...(places.get(asked.value) ?? []), brokerName(node)])
+  for (const [node, asked] of responses) {
+    if (asked.kind === 'responded') places.set(asked.value, [...(places.get(asked.value) ?? []), brokerName(node)])
     else if (node.id < 0) unchecked.push(notChecked(`the cluster id of ${brokerName(node)}`, asked))
   }
   const found = [...places].flatMap(([id, names]) => (id === null ? [] : `cluster ${id} at ${names.join(', ')}`))
@@ -139,7 +141,7 @@ function judgeVerification(
       broker: node.id,
     },
   ]
-  const setting = settings.kind === 'answered' ? settings.value.get(verification) : undefined
+  const setting = settings.kind === 'responded' ? settings.value.get(verification) : undefined
   if (setting === 'false') return finding('warning', `${verification} = false`, 'set it to true')
   // Settings may be forbidden. AddPartitionsToTxn 4 came with Kafka 3.6, and Produce 10 with 3.7.
   if (servesUpTo(apis, 24, 4)) {
@@ -153,7 +155,7 @@ function judgeVerification(
 
 function judgeTransactionVersion(brokers: readonly BrokerFacts[]): readonly Judgement[] {
   const levels = brokers.flatMap(({ versions }) =>
-    versions.kind === 'answered' ? [versions.value.features.get('transaction.version') ?? 0] : [],
+    versions.kind === 'responded' ? [versions.value.features.get('transaction.version') ?? 0] : [],
   )
   const lowest = Math.min(...levels)
   if (levels.length === 0 || lowest >= 2) return []
@@ -176,12 +178,12 @@ export function numberOf(settings: Configs, name: string): number | undefined {
 }
 
 export function reachableBroker(facts: readonly BrokerFacts[]): Node | undefined {
-  return facts.find(({ versions }) => versions.kind === 'answered')?.node
+  return facts.find(({ versions }) => versions.kind === 'responded')?.node
 }
 
 /** The greatest value of a setting among the brokers that answered. */
 export function settingOf(facts: readonly BrokerFacts[], name: string): number | undefined {
-  const answered = facts.flatMap(({ settings }) => (settings.kind === 'answered' ? [settings.value] : []))
-  const values = answered.flatMap((settings) => numberOf(settings, name) ?? [])
+  const responded = facts.flatMap(({ settings }) => (settings.kind === 'responded' ? [settings.value] : []))
+  const values = responded.flatMap((settings) => numberOf(settings, name) ?? [])
   return values.length === 0 ? undefined : Math.max(...values)
 }

@@ -175,7 +175,7 @@ function shortened(group: readonly Judgement[]): readonly Judgement[] {
 /** The finding for something that could not be checked, with what would make it possible. */
 export function notChecked(
   what: string,
-  asked: Exclude<Asked<unknown>, { readonly kind: 'answered' }>,
+  asked: Exclude<Asked<unknown>, { readonly kind: 'responded' }>,
   where: Pick<Judgement, 'topic' | 'partition' | 'role' | 'broker'> = {},
 ): Judgement {
   const remedy = (): string => {

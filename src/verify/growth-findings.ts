@@ -114,7 +114,7 @@ function figures({ kind, ownedBy }: GrowthFacts, size: VerifySize): Judgement {
 function changesOf({ kind, check: { settings } }: GrowthFacts): readonly SettingChange[] {
   const made = kind === 'state' ? stateGrowthSettings : growthSettings
   const ours = [...made].map(([setting, value]) => ({ setting, found: undefined, wanted: Number(value) }))
-  if (settings.kind !== 'answered') return ours.filter(({ setting }) => setting !== retention)
+  if (settings.kind !== 'responded') return ours.filter(({ setting }) => setting !== retention)
   return [...ours, { setting: 'min.compaction.lag.ms', wanted: 0 }].flatMap(({ setting, wanted }) => {
     const found = limitOf(settings.value, setting)
     const [least, most] = rangeOf(setting, wanted)
@@ -149,7 +149,7 @@ function harmOf(facts: GrowthFacts, change: SettingChange): string {
 
 function judgeSettings(facts: GrowthFacts, changes: readonly SettingChange[]): readonly Judgement[] {
   const { settings } = facts.check
-  if (settings.kind !== 'answered' || changes.length === 0) return []
+  if (settings.kind !== 'responded' || changes.length === 0) return []
   const isHarmful = changes.some((one) => one.setting === retention || erasureLagMs(facts, one) > longestErasureMs)
   return [
     {
@@ -179,7 +179,7 @@ function judgeSlowStart(facts: GrowthFacts, changes: readonly SettingChange[]): 
   const worst = greatest(tooLarge, ({ bytes }) => bytes)
   if (worst === undefined) return []
   const uncleaned = tooLarge.find(isUncleaned)
-  const hasWrongSettings = check.settings.kind === 'answered' && changes.length > 0
+  const hasWrongSettings = check.settings.kind === 'responded' && changes.length > 0
   const { remedy, command } = changes.length > 0 ? cure(facts, changes) : { remedy: undefined, command: undefined }
   const found = [
     `a start reads ${sizeText(worst, worst.accuracy)}`,
@@ -267,14 +267,14 @@ function cure({ check, broker }: GrowthFacts, changes: readonly SettingChange[])
 }
 
 function retentionTrade({ check: { settings } }: GrowthFacts): string | undefined {
-  const retentionMs = settings.kind === 'answered' ? limitOf(settings.value, retention) : undefined
+  const retentionMs = settings.kind === 'responded' ? limitOf(settings.value, retention) : undefined
   if (retentionMs === undefined || retentionMs <= shortestRetentionMs) return undefined
   return `The topic keeps markers for ${durationText(retentionMs)}. A shorter ${retention}, of an hour at least, makes starts faster, but ${priceOfShorter}.`
 }
 
 /** With the broker's own text, because a number loses digits of the largest 64-bit value. */
 function foundText({ check: { settings } }: GrowthFacts, changes: readonly SettingChange[]): string {
-  const values = settings.kind === 'answered' ? settings.value : undefined
+  const values = settings.kind === 'responded' ? settings.value : undefined
   return changes.map(({ setting }) => `${setting} = ${values?.get(setting) ?? 'not reported'}`).join(', ')
 }
 

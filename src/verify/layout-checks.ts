@@ -40,7 +40,7 @@ export async function firstLayout(
     deadline.signal?.throwIfAborted()
     if (isCoordinationError(error, 'TOPIC')) return { findings: [judgeRefusal(topic, error)] }
     if (!(error instanceof Error) || !(isCoordinationError(error) || isOperatingFailure(error))) throw error
-    return { findings: [notChecked(what, { kind: 'unanswered', reason: error.message }, { topic })] }
+    return { findings: [notChecked(what, { kind: 'no-response', reason: error.message }, { topic })] }
   }
 }
 
@@ -62,10 +62,10 @@ export async function newestLayoutFindings(
     }
   }
   // A request that times out resets the socket that this client's leaders use.
-  const unhurried = { ...deadline, answersUntil: Number.POSITIVE_INFINITY }
+  const unhurried = { ...deadline, responsesUntil: Number.POSITIVE_INFINITY }
   const { problem: reason } = await scanPartition(cluster, { topic, partition: 0 }, take, unhurried)
   if (reason !== undefined) {
-    const finding = notChecked(`whether '${partitionsKey}' was overwritten`, { kind: 'unanswered', reason }, { topic })
+    const finding = notChecked(`whether '${partitionsKey}' was overwritten`, { kind: 'no-response', reason }, { topic })
     return [{ ...finding, remedy: 'nothing, if members can join: each checks this when it joins' }]
   }
   try {

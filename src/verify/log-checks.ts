@@ -33,7 +33,7 @@ export async function readLog(
   brokers: readonly Node[],
   deadline: Deadline,
 ): Promise<ScannedLog> {
-  if (topic.kind !== 'answered' || !mayRead(topic.value)) return { reading: new LogReading(1), scans: [] }
+  if (topic.kind !== 'responded' || !mayRead(topic.value)) return { reading: new LogReading(1), scans: [] }
   const reading = new LogReading(Math.max(1, topic.value.partitions.length))
   return { reading, scans: await scanTopic(services, topic.value, brokers, reading.take.bind(reading), deadline) }
 }
@@ -45,7 +45,7 @@ export async function fleetFindings(
   roles: ReadonlySet<string>,
   deadline: Deadline,
 ): Promise<{ readonly findings: readonly Judgement[]; readonly scans: readonly PartitionScan[] }> {
-  if (asked.kind !== 'answered' || !mayRead(asked.value)) return { findings: [], scans: [] }
+  if (asked.kind !== 'responded' || !mayRead(asked.value)) return { findings: [], scans: [] }
   const { topic } = asked.value
   const members = new MemberRows()
   const clashes = new StampClashes(roles)
@@ -68,7 +68,7 @@ export async function fleetFindings(
   if (reason === undefined)
     return { findings: [...members.findings(topic), ...clashes.findings(), ...reports.findings()], scans }
   const what = 'the addresses of members, the names of entities and stuck messages'
-  return { findings: [notChecked(what, { kind: 'unanswered', reason }, { topic })], scans }
+  return { findings: [notChecked(what, { kind: 'no-response', reason }, { topic })], scans }
 }
 
 async function scanTopic(
@@ -104,7 +104,7 @@ export async function roleFacts(
   const described = await survey.transactions(roles, deadline)
   const lookups = new Map<string, RoleLookup>()
   for (const [role, asked] of described) {
-    if (asked.kind === 'answered') {
+    if (asked.kind === 'responded') {
       const { producerId, producerEpoch } = asked.value
       lookups.set(role, { found: true, producerId, producerEpoch, sentAt })
     } else if (asked.kind === 'absent') {
@@ -113,9 +113,9 @@ export async function roleFacts(
   }
   const permissions = await Promise.all(
     roles.slice(0, maxRolesCheckedForPermissions).map(async (role) => {
-      const describe: Asked<unknown> = described.get(role) ?? { kind: 'unanswered', reason: 'it was not asked' }
+      const describe: Asked<unknown> = described.get(role) ?? { kind: 'no-response', reason: 'it was not asked' }
       // Where the role may not be described or its coordinator is silent, there is no use in asking for more.
-      const mayAsk = describe.kind === 'answered' || describe.kind === 'absent'
+      const mayAsk = describe.kind === 'responded' || describe.kind === 'absent'
       return { role, describe, write: mayAsk ? await survey.mayWriteUnder(role, deadline) : describe }
     }),
   )

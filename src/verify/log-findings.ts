@@ -25,7 +25,7 @@ import type { SettledRecord } from '../topics/read/markers.js'
 import type { PartitionScan } from '../topics/read/scan.js'
 import { type Judgement, notChecked } from './finding.js'
 
-export type RoleLookup = Omit<Lookup, 'state' | 'answeredAt'>
+export type RoleLookup = Omit<Lookup, 'state' | 'respondedAt'>
 
 export interface LogContext {
   readonly topic: string
@@ -153,7 +153,7 @@ function judgeScan(scan: PartitionScan, { topic, now }: LogContext): readonly Ju
   const findings: Judgement[] = []
   const [first] = undecodable
   if (problem !== undefined && scan.refusal === undefined) {
-    findings.push(notChecked('the rest of the partition', { kind: 'unanswered', reason: problem }, where))
+    findings.push(notChecked('the rest of the partition', { kind: 'no-response', reason: problem }, where))
   }
   if (scan.refusal !== undefined && scan.missingCodec === undefined) {
     const texts = {

@@ -51,7 +51,7 @@ function judgeWriters(topic: string, acls: Asked<readonly AclBinding[]>): readon
   if (acls.kind === 'absent') {
     return [writers('warning', topic, 'the cluster has no authorizer: everybody may write', 'configure an authorizer')]
   }
-  if (acls.kind !== 'answered') return [notChecked(`who may write to topic '${topic}'`, acls, { topic })]
+  if (acls.kind !== 'responded') return [notChecked(`who may write to topic '${topic}'`, acls, { topic })]
   const writing = acls.value.filter(
     ({ operation, isAllowed }) => isAllowed && (operation === operations.write || operation === operations.all),
   )
@@ -94,11 +94,11 @@ export function judgeRolePermissions(
     if (describe.kind === 'forbidden') {
       return [missing('DESCRIBE', 'warning', 'grant it (or WRITE, to lead): without it a client cannot tell who leads')]
     }
-    if (write.kind === 'answered' && !write.value) {
+    if (write.kind === 'responded' && !write.value) {
       return [missing('WRITE', 'warning', 'grant it if this principal should lead; an observer does not need it')]
     }
-    const unasked = [describe, write].find(({ kind }) => kind !== 'answered' && kind !== 'absent')
-    if (unasked === undefined || unasked.kind === 'answered') return []
+    const unasked = [describe, write].find(({ kind }) => kind !== 'responded' && kind !== 'absent')
+    if (unasked === undefined || unasked.kind === 'responded') return []
     return [notChecked(`the coordinator of role '${role}'`, unasked, { role })]
   })
 }

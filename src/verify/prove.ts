@@ -265,7 +265,7 @@ async function stageProofs(
       if (!isOperatingFailure(error) && !(signal?.aborted && error === signal.reason)) throw error
       if (isCoordinationError(error, 'CONFIG') && error.option !== 'transactionTimeoutMs') throw error
       const isLogInRefused = isCoordinationError(error, 'UNAUTHORIZED') && error.kafkaCode === undefined
-      if (isLogInRefused && !role.wasAnswered) throw error
+      if (isLogInRefused && !role.hasResponse) throw error
       for (const code of codes) {
         if (!verdicts.has(code)) verdicts.set(code, { verdict: 'untried', ...obstacleOf(error) })
       }

@@ -43,7 +43,7 @@ export class ScratchRole {
   readonly sentTime: bigint
   /** False while no request that opens a transaction was sent. */
   mayHaveTransaction = false
-  wasAnswered = false
+  hasResponse = false
   readonly #cluster: Cluster
   readonly #place: TopicPartition
   readonly #deadline: Deadline
@@ -65,8 +65,8 @@ export class ScratchRole {
   async addPartition(pair: ProducerPair): Promise<Reply> {
     const topics = [{ topic: this.#place.topic, partitions: [this.#place.partition] }]
     const request = { api: 'AddPartitionsToTxn', transactionalId: this.name, ...pair, topics } as const
-    const codeOfPartition = (answer: ApiResponse<'AddPartitionsToTxn'>): number =>
-      answer.topics[0]?.partitions[0]?.errorCode ?? -1
+    const codeOfPartition = (response: ApiResponse<'AddPartitionsToTxn'>): number =>
+      response.topics[0]?.partitions[0]?.errorCode ?? -1
     this.mayHaveTransaction = true
     return { api: request.api, errorCode: codeOfPartition(await this.#ask(request, codeOfPartition)) }
   }
@@ -86,8 +86,8 @@ export class ScratchRole {
     const request = { api: 'Produce', transactionalId: this.name, timeoutMs, topics } as const
     return this.#retry({ operation: 'Write', resource: `topic '${topic}'` }, () =>
       atLeader(this.#cluster, this.#place, this.#deadline, async ({ node }, options) => {
-        const answer = await connection.request(node, 'work', request, options)
-        const { errorCode = -1, baseOffset = -1n } = answer.topics[0]?.partitions[0] ?? {}
+        const response = await connection.request(node, 'work', request, options)
+        const { errorCode = -1, baseOffset = -1n } = response.topics[0]?.partitions[0] ?? {}
         const reply = { api: request.api, errorCode, offset: baseOffset }
         if (!['retry-now', 'retry-later', 'find-again'].includes(dispositionOf('Produce', errorCode))) return reply
         metadata.forget(topic, partition)
@@ -97,8 +97,8 @@ export class ScratchRole {
   }
 
   /** The reply, if it is a success. */
-  async must<R extends Reply>(answer: Promise<R>): Promise<R> {
-    const reply = await answer
+  async must<R extends Reply>(response: Promise<R>): Promise<R> {
+    const reply = await response
     if (reply.errorCode !== 0) throw this.refusal(reply)
     return reply
   }
@@ -120,16 +120,16 @@ export class ScratchRole {
   async readCommitted(from: bigint): Promise<CommittedView> {
     const seen = new Set<string>()
     for (let offset = from; ; ) {
-      const answer = await this.#fetchCommitted(offset)
-      for (const batch of committedBatches(answer)) {
+      const response = await this.#fetchCommitted(offset)
+      for (const batch of committedBatches(response)) {
         for (const { key } of (await batch.decode()).records) {
           const [role, name = ''] = textOf(key).split(/ (?=\S+$)/)
           if (role === this.name) seen.add(name)
         }
       }
-      const last = answer.batches.at(-1)?.lastOffset ?? -1n
+      const last = response.batches.at(-1)?.lastOffset ?? -1n
       if (last < offset) {
-        if (offset >= answer.lastStableOffset) return { seen, lastStableOffset: answer.lastStableOffset }
+        if (offset >= response.lastStableOffset) return { seen, lastStableOffset: response.lastStableOffset }
         throw new OperatingFailure(`nothing was read at offset ${offset}`)
       }
       offset = last + 1n
@@ -152,9 +152,9 @@ export class ScratchRole {
         const partitions = [{ partition, currentLeaderEpoch: leaderEpoch, offset, lastFetchedEpoch: -1 }]
         const sizes = { maxWaitMs: 0, minBytes: 1, maxBytes: fetchBytes, partitionMaxBytes: fetchBytes }
         const request = { api: 'FetchCommitted', ...sizes, topics: [{ topic, partitions }] } as const
-        const answer = await this.#cluster.connection.request(node, 'work', request, options)
-        checkCode(this.#cluster, this.#place, 'Fetch', answer.errorCode)
-        const found = answer.topics[0]?.partitions[0]
+        const response = await this.#cluster.connection.request(node, 'work', request, options)
+        checkCode(this.#cluster, this.#place, 'Fetch', response.errorCode)
+        const found = response.topics[0]?.partitions[0]
         if (found === undefined) throw new OperatingFailure('the Fetch response does not include the partition')
         checkCode(this.#cluster, this.#place, 'Fetch', found.errorCode)
         return found
@@ -177,20 +177,20 @@ export class ScratchRole {
 
   async #ask<A extends Exclude<WriteApi, 'Produce'>>(
     request: ApiRequest<A> & { readonly api: A },
-    errorCodeOf: (answer: ApiResponse<A>) => number,
+    errorCodeOf: (response: ApiResponse<A>) => number,
   ): Promise<ApiResponse<A>> {
     this.#deadline.signal?.throwIfAborted()
     const key = transactionKey(this.name)
     const { coordinators } = this.#cluster
-    const answered = await coordinators.ask(key, 'work', request, errorCodeOf, this.#writing(), this.#deadline)
-    this.wasAnswered = true
+    const responded = await coordinators.ask(key, 'work', request, errorCodeOf, this.#writing(), this.#deadline)
+    this.hasResponse = true
     // A copy of the request may act later, or have fenced its own repetition (I9, unknown outcome). A sound broker
     // would then look faulty.
-    const mayHaveMinted = request.api === 'InitProducerId' && answered.appliedBefore
-    if (answered.answerLost || (mayHaveMinted && answered.disposition === 'fenced')) {
+    const mayHaveMinted = request.api === 'InitProducerId' && responded.appliedBefore
+    if (responded.responseLost || (mayHaveMinted && responded.disposition === 'fenced')) {
       throw new OperatingFailure(`${request.api} had to be sent twice, so the broker's state is not known`)
     }
-    return answered.response
+    return responded.response
   }
 }
 

@@ -7,7 +7,7 @@ import type { Cluster } from '../kafka/requests/cluster.js'
 import { type ClusterConnection, RequestFailure } from '../kafka/requests/connection.js'
 import { type Deadline, requestDeadline } from '../kafka/requests/deadline.js'
 import { dispositionOf } from '../kafka/requests/error-table.js'
-import { checkAnswer, OperatingFailure } from '../kafka/requests/failures.js'
+import { checkResponse, OperatingFailure } from '../kafka/requests/failures.js'
 import { retryRequest } from '../kafka/requests/retry.js'
 import { ensureTopic, readSettings } from '../kafka/requests/topic.js'
 
@@ -64,7 +64,7 @@ export class ScratchTopic {
       const node = brokers.find(({ id }) => id === controllerId) ?? 'seed'
       const request = { api: 'DeleteTopics', topic: this.name, timeoutMs: requestTimeoutMs } as const
       const { errorCode } = await connection.request(node, 'work', request, options)
-      if (dispositionOf('DeleteTopics', errorCode) !== 'absent') checkAnswer('DeleteTopics', errorCode, attempted)
+      if (dispositionOf('DeleteTopics', errorCode) !== 'absent') checkResponse('DeleteTopics', errorCode, attempted)
       else if (this.#made === 'maybe') throw new OperatingFailure('an unanswered CreateTopics may still make it')
     })
   }
@@ -77,24 +77,24 @@ export class ScratchTopic {
       leaveSeed: () => connection.leaveSeed(),
       close: () => connection.close(),
       request: async (node, channel, request, options) => {
-        const answer = connection.request(node, channel, request, options)
+        const response = connection.request(node, channel, request, options)
         if (request.api === 'CreateTopics') {
           await this.#noteCreation(
             request as ApiRequest<'CreateTopics'>,
-            answer as Promise<ApiResponse<'CreateTopics'>>,
+            response as Promise<ApiResponse<'CreateTopics'>>,
           )
         }
-        return await answer
+        return await response
       },
     }
   }
 
   async #noteCreation(
     request: ApiRequest<'CreateTopics'>,
-    answer: Promise<ApiResponse<'CreateTopics'>>,
+    response: Promise<ApiResponse<'CreateTopics'>>,
   ): Promise<void> {
     try {
-      const { errorCode } = await answer
+      const { errorCode } = await response
       if (errorCode === 0) {
         this.#made = 'yes'
         this.#askedForAppendTime = request.configs.get(timestampType) === 'LogAppendTime'
@@ -111,7 +111,7 @@ export class ScratchTopic {
     await retryRequest(runtime, attempted, deadline, async () => {
       const expiresAt = requestDeadline(runtime, requestTimeoutMs, deadline)
       const lookup = await metadata.fetchMetadata(topic, { expiresAt })
-      if (lookup.kind === 'refused') checkAnswer('Metadata', lookup.errorCode, attempted)
+      if (lookup.kind === 'refused') checkResponse('Metadata', lookup.errorCode, attempted)
       if (lookup.kind === 'absent' && lookup.isCertain) throw unfitTopic(topic, 'a topic that exists')
       if (lookup.kind !== 'found') throw new OperatingFailure('the topic does not exist')
       for (const { partition } of lookup.topic.partitions) {

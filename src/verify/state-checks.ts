@@ -48,16 +48,16 @@ export async function stateFindings(
   facts: readonly BrokerFacts[],
   deadline: Deadline,
 ): Promise<readonly Judgement[]> {
-  if (names.kind !== 'answered') return [notChecked('which state topics exist', names)]
+  if (names.kind !== 'responded') return [notChecked('which state topics exist', names)]
   const prefix = stateTopicPrefix(services.settings.topic)
   const findings: Judgement[] = []
   const checked: CheckedTopic[] = []
   for (const name of names.value.filter((one) => one.startsWith(prefix)).sort()) {
     const metadata = await survey.metadata([name], deadline)
-    const topic = metadata.kind === 'answered' ? topicIn(metadata.value, name) : metadata
+    const topic = metadata.kind === 'responded' ? topicIn(metadata.value, name) : metadata
     const check = await topicFacts(survey, topic, name, brokers.length, deadline)
     findings.push(...judgeStateTopic(check))
-    if (topic.kind !== 'answered') continue
+    if (topic.kind !== 'responded') continue
     const ofCodec = await codecFindings(services, check, [])
     const [{ layout, findings: ofLayout }, ...others] = await Promise.all([
       ofCodec.length > 0

@@ -12,14 +12,14 @@ import type { TopicCheck } from './topic-findings.js'
 /** The topic as the cluster's answer has it. */
 export function topicIn({ topics }: ApiResponse<'Metadata'>, name: string): Asked<MetadataTopic> {
   const topic = topics.find((candidate) => candidate.topic === name)
-  if (topic === undefined) return { kind: 'unanswered', reason: 'the Metadata response does not include it' }
+  if (topic === undefined) return { kind: 'no-response', reason: 'the Metadata response does not include it' }
   const disposition = dispositionOf('Metadata', topic.errorCode)
-  if (disposition === 'ok') return { kind: 'answered', value: topic }
+  if (disposition === 'ok') return { kind: 'responded', value: topic }
   const reason = `Metadata answered ${kafkaErrorName(topic.errorCode)}`
   if (disposition === 'absent') return { kind: 'absent', reason }
   const attempted = { operation: 'Describe', resource: `topic '${name}'` }
   const isForbidden = refusalError('Metadata', topic.errorCode, attempted).code === 'UNAUTHORIZED'
-  return isForbidden ? { kind: 'forbidden', ...attempted, reason } : { kind: 'unanswered', reason }
+  return isForbidden ? { kind: 'forbidden', ...attempted, reason } : { kind: 'no-response', reason }
 }
 
 export async function topicFacts(
@@ -29,7 +29,7 @@ export async function topicFacts(
   brokerCount: number,
   deadline: Deadline,
 ): Promise<TopicCheck> {
-  const settings = topic.kind === 'answered' ? await survey.topicSettings(name, deadline) : topic
+  const settings = topic.kind === 'responded' ? await survey.topicSettings(name, deadline) : topic
   return { name, topic, settings, brokerCount }
 }
 
@@ -38,7 +38,7 @@ export async function topicPermissions(
   topic: Asked<MetadataTopic>,
   deadline: Deadline,
 ): Promise<readonly Judgement[]> {
-  if (topic.kind !== 'answered') return []
+  if (topic.kind !== 'responded') return []
   return judgeTopicPermissions(topic.value, await survey.acls(topic.value.topic, deadline))
 }
 
@@ -47,7 +47,7 @@ export async function rowWriters(
   topic: Asked<MetadataTopic>,
   deadline: Deadline,
 ): Promise<readonly Judgement[]> {
-  if (topic.kind !== 'answered') return []
+  if (topic.kind !== 'responded') return []
   return judgeRowWriters(topic.value.topic, await survey.acls(topic.value.topic, deadline))
 }
 
@@ -57,7 +57,7 @@ export async function codecFindings(
   { name: topic, settings }: TopicCheck,
   scans: readonly PartitionScan[],
 ): Promise<readonly Judgement[]> {
-  const type = settings.kind === 'answered' ? settings.value.get('compression.type') : undefined
+  const type = settings.kind === 'responded' ? settings.value.get('compression.type') : undefined
   const missing =
     scans.find((scan) => scan.missingCodec !== undefined)?.missingCodec ??
     (await connection.missingCodec?.(type ?? 'producer'))

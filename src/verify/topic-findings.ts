@@ -38,7 +38,7 @@ export function judgeTopic(check: TopicCheck, wanted: TopicWanted): readonly Jud
   const { name, topic } = check
   if (topic.kind === 'absent') return [missing(name, wanted)]
   if (topic.kind === 'forbidden') return [forbiddenTopic(name, topic.reason)]
-  if (topic.kind !== 'answered') return [notChecked('the coordination topic', topic, { topic: name })]
+  if (topic.kind !== 'responded') return [notChecked('the coordination topic', topic, { topic: name })]
   const { partitions } = topic.value
   const findings: Judgement[] = []
   if (wanted.partitionsAreFixed && partitions.length !== wanted.partitions) {
@@ -64,7 +64,7 @@ const optionalTopics = {
 export function judgeOptionalTopic(of: 'fleets' | 'notes', check: TopicCheck): readonly Judgement[] {
   const { count, users, flag } = optionalTopics[of]
   const { name, topic } = check
-  if (topic.kind !== 'answered') return []
+  if (topic.kind !== 'responded') return []
   const { partitions } = topic.value
   const findings: Judgement[] = []
   if (partitions.length !== count) {
@@ -86,7 +86,7 @@ export function judgeOptionalTopic(of: 'fleets' | 'notes', check: TopicCheck): r
 export function judgeStateTopic(check: TopicCheck): readonly Judgement[] {
   const { name, topic, brokerCount } = check
   if (topic.kind === 'absent') return []
-  if (topic.kind !== 'answered') return [notChecked('a state topic', topic, { topic: name })]
+  if (topic.kind !== 'responded') return [notChecked('a state topic', topic, { topic: name })]
   // A smaller cluster has this warning for the coordination topic already.
   const replication = judgeReplication(check, topic.value, 'topic-replication').flatMap((finding) => {
     if (finding.wanted !== wantedReplication) return [finding]
@@ -99,7 +99,7 @@ export function judgeStateTopic(check: TopicCheck): readonly Judgement[] {
 
 function judgeStateSettings(check: TopicCheck): readonly Judgement[] {
   const { name: topic, settings } = check
-  if (settings.kind === 'answered' || settings.kind === 'unanswered' || settings.kind === 'absent') {
+  if (settings.kind === 'responded' || settings.kind === 'no-response' || settings.kind === 'absent') {
     return judgeSettings(check, stateTopicRules, 'the settings of a state topic')
   }
   const found = `the settings cannot be read: ${settings.reason}`
@@ -209,7 +209,7 @@ const stateTopicRules: readonly SettingRule[] = optionalTopicRules.map((rule) =>
 
 function judgeSettings(check: TopicCheck, rules: readonly SettingRule[], what: string): readonly Judgement[] {
   const { name: topic, settings } = check
-  if (settings.kind !== 'answered') return [notChecked(what, settings, { topic })]
+  if (settings.kind !== 'responded') return [notChecked(what, settings, { topic })]
   return rules.flatMap(({ setting, isFine, severity, wanted, because }): Judgement | [] => {
     const value = settings.value.get(setting)
     if (value === undefined || value === null || isFine(value)) return []
@@ -254,9 +254,9 @@ export function judgeTransactionLog(check: TopicCheck, replicasToMake: number | 
       },
     ]
   }
-  if (topic.kind !== 'answered') return [notChecked('the transaction log', topic, { topic: name })]
+  if (topic.kind !== 'responded') return [notChecked('the transaction log', topic, { topic: name })]
   const findings = judgeReplication(check, topic.value, 'transaction-log')
-  if (settings.kind !== 'answered') {
+  if (settings.kind !== 'responded') {
     return [...findings, notChecked("the transaction log's settings", settings, { topic: name })]
   }
   const unclean = settings.value.get('unclean.leader.election.enable')
@@ -284,7 +284,7 @@ function judgeReplication(
     findings.push({ code, severity, found, wanted, remedy, topic: name })
   }
   const replicas = minOf(partitions.map((partition) => partition.replicas.length))
-  const minimum = settings.kind === 'answered' ? numberOf(settings.value, 'min.insync.replicas') : undefined
+  const minimum = settings.kind === 'responded' ? numberOf(settings.value, 'min.insync.replicas') : undefined
   if (replicas < 3) {
     const consequence = replicas === 1 ? 'roles fail when its broker stops' : 'roles may fail if a broker stops'
     const means = brokerCount < 3 ? 'run at least three brokers and' : ''
@@ -302,7 +302,7 @@ function judgeReplication(
   }
   // A minimum that no partition can meet has its own finding above, and needs none for each partition.
   const attainable = minimum !== undefined && minimum <= replicas ? minimum : undefined
-  const retentionMs = settings.kind === 'answered' ? limitOf(settings.value, retentionSetting) : undefined
+  const retentionMs = settings.kind === 'responded' ? limitOf(settings.value, retentionSetting) : undefined
   const remedyOf = (partition: Partition): string =>
     code === 'transaction-log' ? bringBack : returnRemedy(replicasOutOfSync(partition), retentionMs)
   return [...findings, ...judgeAvailability(name, partitions, attainable, remedyOf)]

@@ -29,12 +29,12 @@ export async function measureTopic(
   brokers: readonly Node[],
   deadline: Deadline,
 ): Promise<readonly PartitionSize[]> {
-  if (asked.kind !== 'answered' || !mayRead(asked.value)) return []
+  if (asked.kind !== 'responded' || !mayRead(asked.value)) return []
   const { topic, partitions } = asked.value
   const { min, max } = fetchesOfPartition
   const fetches = Math.max(min, Math.min(max, Math.floor(fetchesOfTopic / partitions.length)))
   // A request that times out resets the socket that the other checks and this client's leaders use.
-  const unhurried = { ...deadline, answersUntil: Number.POSITIVE_INFINITY }
+  const unhurried = { ...deadline, responsesUntil: Number.POSITIVE_INFINITY }
   const sizes = new Map<number, PartitionSize>()
   await Promise.all(
     [...byLeader(partitions, brokers).values()].map(async (those) => {

@@ -23,7 +23,7 @@ export async function openTransactions(
   { runtime }: Services,
   deadline: Deadline,
 ): Promise<readonly Judgement[]> {
-  if (topic.kind !== 'answered' || !mayRead(topic.value)) return []
+  if (topic.kind !== 'responded' || !mayRead(topic.value)) return []
   const { topic: name, partitions } = topic.value
   const longestMs = settingOf(facts, 'transaction.max.timeout.ms')
   const judged = [...byLeader(partitions, brokers)].map(async ([leader, those]) => {
@@ -42,10 +42,10 @@ export async function unfinishedTransactions(
     brokers.map((node) => survey.unfinishedTransactions(node, youngestTransactionMs, deadline)),
   )
   return {
-    ids: listed.flatMap((asked) => (asked.kind === 'answered' ? asked.value : [])),
+    ids: listed.flatMap((asked) => (asked.kind === 'responded' ? asked.value : [])),
     findings: listed.flatMap((asked, index) => {
       const broker = brokers[index]?.id
-      if (asked.kind === 'answered' || broker === undefined) return []
+      if (asked.kind === 'responded' || broker === undefined) return []
       return [notChecked('the transactions of a coordinator', asked, { broker })]
     }),
   }
@@ -64,7 +64,7 @@ export async function hangingTransactions(
 ): Promise<readonly Judgement[]> {
   const describe = async (those: readonly string[]): Promise<readonly TransactionDescription[]> =>
     [...(await survey.transactions(those, deadline)).values()].flatMap((asked) =>
-      asked.kind === 'answered' ? [asked.value] : [],
+      asked.kind === 'responded' ? [asked.value] : [],
     )
   const first = (await describe(ids)).filter(
     ({ transactionalId, topics }) => roles.has(transactionalId) || topics.some(({ topic }) => topic === settings.topic),

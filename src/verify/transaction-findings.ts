@@ -39,7 +39,7 @@ export function judgeProducers(
   longestTransactionMs: number | undefined,
   now: bigint,
 ): readonly Judgement[] {
-  if (producers.kind !== 'answered') return [notChecked('open transactions of the topic', producers, { topic })]
+  if (producers.kind !== 'responded') return [notChecked('open transactions of the topic', producers, { topic })]
   const limitMs = (longestTransactionMs ?? defaultLongestTransactionMs) + timeoutSlackMs
   return [...producers.value].flatMap(([partition, those]) =>
     those.flatMap(({ producerId, producerEpoch, lastTimestamp, transactionStart }): Judgement | [] => {

@@ -39,7 +39,7 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
     const { operation, resource, reason } = metadata
     throw coordinationError('UNAUTHORIZED', `${operation} on ${resource}: ${reason}`, { operation, resource })
   }
-  if (metadata.kind !== 'answered') {
+  if (metadata.kind !== 'responded') {
     throw retriableError(`Cannot fetch metadata from any broker: ${metadata.reason}; check the brokers' addresses`)
   }
   const { brokers } = metadata.value
@@ -110,7 +110,7 @@ async function brokerFacts(
   return await Promise.all(
     brokers.map(async (node) => {
       const versions = await survey.apiVersions(node, deadline)
-      const settings = versions.kind === 'answered' ? await survey.brokerSettings(node, deadline) : versions
+      const settings = versions.kind === 'responded' ? await survey.brokerSettings(node, deadline) : versions
       return { node, versions, settings }
     }),
   )

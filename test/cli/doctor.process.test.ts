@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { afterEach, expect, test } from 'vitest'
 import { MemoryCluster, startDevBroker } from '../../src/testing/index.js'
-import { answer, type Script, ScriptedServing } from '../testing/dev-broker/scripted-serving.js'
+import { respond, type Script, ScriptedServing } from '../testing/dev-broker/scripted-serving.js'
 import { endRunningAfterEach, mandate } from './mandate.js'
 
 const topic = '__coordination_state'
@@ -38,11 +38,11 @@ async function clusterWith({
   const script: Script = async ({ nodeId, request, ...context }) => {
     if (request.api === 'DescribeAcls') {
       const mayWrite = { principal: 'User:members', operation: 4, isAllowed: true }
-      return answer({ errorCode: 0, errorMessage: null, bindings: [mayWrite] })
+      return respond({ errorCode: 0, errorMessage: null, bindings: [mayWrite] })
     }
     const outcome = await cluster.serve(nodeId, request, context)
-    if (request.api !== 'DescribeConfigs' || request.topic === topic || outcome.kind !== 'answer') return outcome
-    return answer({ ...outcome.response, configs: new Map([['min.insync.replicas', fewestInSync]]) })
+    if (request.api !== 'DescribeConfigs' || request.topic === topic || outcome.kind !== 'response') return outcome
+    return respond({ ...outcome.response, configs: new Map([['min.insync.replicas', fewestInSync]]) })
   }
   const broker = await startDevBroker({ cluster: new ScriptedServing(script, 3) })
   undo.push(() => broker.close())

@@ -4,7 +4,7 @@ import { deferred } from '../../src/base/deferred.js'
 import { MemoryCluster, startDevBroker } from '../../src/testing/index.js'
 import { refusalOf } from '../../src/testing/memory/refusal.js'
 import type { ServedOutcome, ServedRequest, ServedResponse } from '../../src/testing/memory/served.js'
-import { answer, ScriptedServing } from '../testing/dev-broker/scripted-serving.js'
+import { respond, ScriptedServing } from '../testing/dev-broker/scripted-serving.js'
 import { mandate, startMandate } from './mandate.js'
 import { committedKeys, each, proofCodes, proveOn, reportOf, topicsOf } from './proofs.js'
 
@@ -61,7 +61,7 @@ function appendsStale(accepts: (sequence: number, state?: string) => boolean = (
     const { topic = '', partitions: [first] = [] } = request.topics[0] ?? {}
     if (first === undefined || first.batch.producerEpoch === epochOf(cluster, request.transactionalId)) return undefined
     const { state } = cluster.transactionalId(request.transactionalId ?? '') ?? {}
-    if (!accepts(first.batch.baseSequence, state)) return answer(refusalOf(request, errorCode))
+    if (!accepts(first.batch.baseSequence, state)) return respond(refusalOf(request, errorCode))
     const batch = { ...first.batch, producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false }
     return serve({ ...request, transactionalId: null, topics: [{ topic, partitions: [{ ...first, batch }] }] })
   }
@@ -73,13 +73,13 @@ function fetches(change: (partition: Fetched, isolation: number) => Partial<Fetc
   return (request, serve) => {
     if (request.api !== 'Fetch') return undefined
     return serve(request).then((outcome) => {
-      if (outcome.kind !== 'answer') return outcome
+      if (outcome.kind !== 'response') return outcome
       const response = outcome.response as ServedResponse<'Fetch'>
       const topics = response.topics.map(({ topic, partitions }) => ({
         topic,
         partitions: partitions.map((partition) => ({ ...partition, ...change(partition, request.isolation) })),
       }))
-      return answer({ ...response, topics })
+      return respond({ ...response, topics })
     })
   }
 }
@@ -106,7 +106,7 @@ function conditionalMints(
 }
 
 function refuses(api: ServedRequest['api'], errorCode: number): Fault {
-  return (request) => (request.api === api ? answer(refusalOf(request, errorCode)) : undefined)
+  return (request) => (request.api === api ? respond(refusalOf(request, errorCode)) : undefined)
 }
 
 function isOpenRecord(request: ServedRequest): boolean {
@@ -175,20 +175,20 @@ const broken: readonly (readonly [string, Fault, string, string])[] = [
   ],
   [
     'refuses every expected pair',
-    conditionalMints((request) => answer(refusalOf(request, 90))),
+    conditionalMints((request) => respond(refusalOf(request, 90))),
     'conditional-mint',
     'current epoch was refused',
   ],
   [
     'answers the expected pair',
-    conditionalMints((request) => answer({ ...request, errorCode: 0 })),
+    conditionalMints((request) => respond({ ...request, errorCode: 0 })),
     'conditional-mint',
     'did not rise',
   ],
   [
     "hands the rival's pair to a stale one",
     conditionalMints((request, isCurrent) =>
-      isCurrent ? undefined : answer({ ...request, errorCode: 0, producerEpoch: request.producerEpoch + 1 }),
+      isCurrent ? undefined : respond({ ...request, errorCode: 0, producerEpoch: request.producerEpoch + 1 }),
     ),
     'conditional-mint',
     'after another producer bumped it',
@@ -196,7 +196,7 @@ const broken: readonly (readonly [string, Fault, string, string])[] = [
   [
     'raises the epoch at a mint that it refuses',
     conditionalMints((request, isCurrent, serve) =>
-      isCurrent ? undefined : serve({ ...request, ...plain }).then(() => answer(refusalOf(request, 90))),
+      isCurrent ? undefined : serve({ ...request, ...plain }).then(() => respond(refusalOf(request, 90))),
     ),
     'conditional-mint',
     'fenced the leader',
@@ -246,7 +246,7 @@ describe.concurrent('a sound broker', () => {
     const with47: Fault = (request, serve, cluster) => {
       if (!('producerEpoch' in request) || request.producerEpoch < 0) return undefined
       return request.producerEpoch < epochOf(cluster, request.transactionalId)
-        ? answer(refusalOf(request, 47))
+        ? respond(refusalOf(request, 47))
         : serve(request)
     }
     const { brokers, asked } = await brokerWith(context, with47)
@@ -269,7 +269,7 @@ describe.concurrent('a sound broker', () => {
   test('that refuses the setting for append times leaves that proof untried', async (context) => {
     const { brokers } = await brokerWith(context, (request) =>
       request.api === 'CreateTopics' && request.configs.has('message.timestamp.type')
-        ? answer(refusalOf(request, 44))
+        ? respond(refusalOf(request, 44))
         : undefined,
     )
     expect(await proveOn(brokers)).toMatchObject({ unpassed: { 'append-time': 'untried' }, code: 10, leftovers: [] })

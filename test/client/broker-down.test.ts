@@ -86,7 +86,7 @@ describe('the warning about requests without an answer', () => {
     for (const [who, outcome] of steps.split(', ').map((step) => step.split(' '))) {
       const broker = who === 'seed' ? who : { id: Number(who), host: 'k', port: Number(who) }
       if (outcome === 'fails') failures.note(broker, new Error('refused'))
-      else if (outcome === 'answers') failures.noteAnswer(broker)
+      else if (outcome === 'answers') failures.noteResponse(broker)
       else await clock.advance(5_000)
     }
     expect(warnings.map((text) => text.split(' answered for 5 s: refused')[0])).toEqual(subjects)

@@ -28,8 +28,8 @@ interface Tier {
 /** A client that may not read settings, on a broker that reads only the first remote partition of a Fetch. */
 function behind(tier: Tier) {
   const seen = { interrupted: 0, fetches: 0, describes: 0 }
-  type Answer = Pick<CommittedPartition, 'partition' | 'errorCode'> & { readonly batches: readonly unknown[] }
-  async function fetch(request: ApiRequest<'Fetch' | 'FetchCommitted'>, answers: Answer[]): Promise<void> {
+  type Reply = Pick<CommittedPartition, 'partition' | 'errorCode'> & { readonly batches: readonly unknown[] }
+  async function fetch(request: ApiRequest<'Fetch' | 'FetchCommitted'>, responses: Reply[]): Promise<void> {
     seen.fetches += 1
     const asked = request.api === 'Fetch' ? request.partitions : request.topics.flatMap(({ partitions }) => partitions)
     const remote = asked.filter(({ offset }) => offset < tier.localStart).map(({ partition }) => partition)
@@ -45,11 +45,11 @@ function behind(tier: Tier) {
         served = undefined
       }
     }
-    for (const answer of answers) {
-      if (remote.includes(answer.partition) && answer.partition !== served) Object.assign(answer, { batches: [] })
+    for (const response of responses) {
+      if (remote.includes(response.partition) && response.partition !== served) Object.assign(response, { batches: [] })
     }
   }
-  const answerer: Answerer = async (sent, pass) => {
+  const responder: Answerer = async (sent, pass) => {
     const request: ApiRequest<ApiName> = sent.request
     const response = await pass()
     if (request.api === 'Fetch') await fetch(request, [...(response as ApiResponse<'Fetch'>).partitions])
@@ -69,7 +69,7 @@ function behind(tier: Tier) {
     const { partitions } = response as ApiResponse<'ListOffsets'>
     return { ...response, partitions: partitions.map((found) => ({ ...found, offset: tier.localStart })) }
   }
-  return { ...watchedClient({ kafka: interposed(cluster, answerer) }, withCause), seen }
+  return { ...watchedClient({ kafka: interposed(cluster, responder) }, withCause), seen }
 }
 
 function fill(partitions: number): void {
@@ -229,8 +229,8 @@ describe('a table under an eager cleaner', () => {
     const kafka = interposed(cluster, async ({ request }, pass) => {
       const response = await pass()
       if (request.api !== 'FetchCommitted') return response
-      for (const answer of (response as ApiResponse<'FetchCommitted'>).topics[0]?.partitions ?? []) {
-        Object.assign(answer, { batches: answer.batches.slice(0, 1) })
+      for (const reply of (response as ApiResponse<'FetchCommitted'>).topics[0]?.partitions ?? []) {
+        Object.assign(reply, { batches: reply.batches.slice(0, 1) })
       }
       await pause(10)
       between()
@@ -247,9 +247,9 @@ describe('a table under an eager cleaner', () => {
       ['b', 'b'],
     ] as const)
       put(key, value)
-    let answers = 0
+    let responses = 0
     const { client, warnings } = oneBatchAtOnce(() => {
-      if (++answers > 1) return
+      if (++responses > 1) return
       put('a', 'new')
       cluster.clean('in', 0)
     })

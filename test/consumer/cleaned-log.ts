@@ -100,10 +100,10 @@ export class CleanedLog {
     const pair = pairOf(producer)
     const options = { partition: this.partition, baseSequence: producer.sequence, timestamp }
     producer.sequence += rows.length
-    const answer = await untilIdle(() => this.#wire.produce(pair, this.topic, rows, options))
+    const response = await untilIdle(() => this.#wire.produce(pair, this.topic, rows, options))
     const records = rows.map((row) => ({ ...row, headers: [], timestamp }))
     const baseOffset = this.inMemory.append({ ...pair, ...options, transactional: true, records }, stamp)
-    expect(answer).toEqual({ errorCode: 0, baseOffset })
+    expect(response).toEqual({ errorCode: 0, baseOffset })
   }
 
   async #mark(producer: Producer): Promise<void> {

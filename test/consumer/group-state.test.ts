@@ -5,12 +5,12 @@ import { RequestFailure } from '../../src/kafka/requests/connection.js'
 import type { Source, StallCause } from '../../src/kafka/requests/source.js'
 import { ask, createTopics, offsetsAt, openTransaction } from '../support/input-topic.js'
 import { clock, cluster, failure, useCluster } from '../support/memory.js'
-import { answering, type Changes, servicesOn } from './answers.js'
+import { type Changes, responding, servicesOn } from './responses.js'
 
 useCluster()
 beforeEach(() => createTopics(2))
 
-const groupWith = (changes: Changes = {}) => sharedReading(servicesOn(answering(changes))).group('billing')
+const groupWith = (changes: Changes = {}) => sharedReading(servicesOn(responding(changes))).group('billing')
 const source = (fields: Partial<Source> = {}): Source => ({
   topic: 'in',
   partition: 0,
@@ -89,8 +89,8 @@ describe('an offset', () => {
     ['has a passing error', failed(3)],
   ])('that %s is asked for again', async (_, topics) => {
     await commit(7n)
-    let answers = 0
-    const group = groupWith({ OffsetFetch: () => (answers++ < 2 ? { topics } : {}) })
+    let responses = 0
+    const group = groupWith({ OffsetFetch: () => (responses++ < 2 ? { topics } : {}) })
     expect(await clock.settle(group.stableOffset(source()))).toMatchObject({ offset: 7n })
   })
 
@@ -139,17 +139,17 @@ test.each([
 ])(
   'a broker with EndTxn %i and transaction.version (%s) may forget offsets (%s), and only its failure is not remembered',
   async (maxVersion, hasFeature, expected) => {
-    let answers = 0
+    let responses = 0
     const features = new Map<string, number>(hasFeature ? [['transaction.version', 0]] : [])
     const group = groupWith({
       ApiVersions() {
-        if (answers++ === 0) throw new Error('broken')
+        if (responses++ === 0) throw new Error('broken')
         return { features, apis: [{ apiKey: 26, minVersion: 0, maxVersion }] }
       },
     })
     expect(await failure(group.mayForgetOffsets())).toMatchObject({ message: 'broken' })
     for (const _ of [1, 2]) expect(await clock.settle(group.mayForgetOffsets())).toBe(expected)
-    expect(answers).toBe(2)
+    expect(responses).toBe(2)
   },
 )
 

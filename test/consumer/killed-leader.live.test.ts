@@ -42,7 +42,7 @@ async function reach(proxy: FrameProxy, output: string, { api, fault }: Moment):
   const rule = proxy.rule({ when }, fault)
   const request = await rule.hit()
   rule.remove()
-  if (fault.do === 'holdAnswer') await request.answered
+  if (fault.do === 'holdAnswer') await request.responded
   if (fault.do === 'delay') await delay(Math.random() * 100)
   return request
 }

@@ -5,8 +5,8 @@ import type { ApiRequest } from '../../src/kafka/requests/api-table.js'
 import { ask, createTopics, group, numbers, openTransaction, write } from '../support/input-topic.js'
 import { clock, cluster, failure, freshCluster, until, useCluster, watchedClient } from '../support/memory.js'
 import { connectTo, redpanda } from '../system/other-servers/seam.js'
-import { answering, type Changes, fetched, servicesOn } from './answers.js'
 import { connect, follow, leader, valuesOf } from './readers.js'
+import { type Changes, fetched, responding, servicesOn } from './responses.js'
 
 useCluster()
 
@@ -69,7 +69,7 @@ describe('the check every 10 s', () => {
   test('ends the loops whose group consumers have joined, but none that still waits for its start', async () => {
     createTopics(1)
     const joined = new Set(['before'])
-    const kafka = answering({
+    const kafka = responding({
       DescribeGroups: (_, { groupId }) =>
         joined.has(groupId) ? { state: 'Stable', members: [{ memberId: 'm' }] } : {},
     })
@@ -93,7 +93,7 @@ describe('the check every 10 s', () => {
 describe('the Fetch of a broker', () => {
   function recorded(changes: Changes = {}) {
     const requests: ApiRequest<'FetchCommitted'>[] = []
-    const kafka = answering({
+    const kafka = responding({
       FetchCommitted(response, request) {
         requests.push(request)
         return changes.FetchCommitted?.(response, request) ?? {}

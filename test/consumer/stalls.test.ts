@@ -6,8 +6,8 @@ import { diagnosticsTo } from '../../src/telemetry/diagnostics.js'
 import { createTopics, openTransaction } from '../support/input-topic.js'
 import { warningsTo } from '../support/logger.js'
 import { clock, cluster, useCluster } from '../support/memory.js'
-import { answering, servicesOn } from './answers.js'
 import { follow, leader } from './readers.js'
+import { responding, servicesOn } from './responses.js'
 
 useCluster()
 
@@ -94,7 +94,7 @@ test('a report names the old transactions that are open in its partition now', a
 })
 
 test("a report points to Kafka's tool if the list of transactions fails", async () => {
-  const kafka = answering({
+  const kafka = responding({
     ListTransactions() {
       throw new TypeError('broken')
     },

@@ -20,8 +20,8 @@ import {
 } from '../support/input-topic.js'
 import { clock, cluster, until, useCluster, watchedClient } from '../support/memory.js'
 import { connectTo, redpanda } from '../system/other-servers/seam.js'
-import { answering, type Changes, servicesOn } from './answers.js'
 import { connect, follow, leader, valuesOf } from './readers.js'
+import { type Changes, responding, servicesOn } from './responses.js'
 
 useCluster()
 beforeEach(() => {
@@ -30,7 +30,7 @@ beforeEach(() => {
 })
 
 const notes = '__coordination_notes'
-const seeing = (changes: Changes) => watchedClient({ kafka: answering(changes) })
+const seeing = (changes: Changes) => watchedClient({ kafka: responding(changes) })
 const storedMark = (): string => cluster.committedOffsets('billing')[0]?.metadata ?? ''
 
 /** One term that reads to the end and commits. */

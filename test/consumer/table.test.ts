@@ -3,14 +3,14 @@ import { describe, expect, test } from 'vitest'
 import { type PassOptions, passOver } from '../../src/consumer/partition-pass.js'
 import { ask, createTopics, numbers, recordOf, write } from '../support/input-topic.js'
 import { clock, cluster, failure, pause, useCluster, watchedClient } from '../support/memory.js'
-import { answering, fetched, servicesOn } from './answers.js'
 import { connect } from './readers.js'
+import { fetched, responding, servicesOn } from './responses.js'
 
 useCluster()
 
 /** Each answer has one batch. `between` runs after each. */
 const batchByBatch = (between: () => void = () => undefined) =>
-  answering(
+  responding(
     fetched(({ batches }) => {
       between()
       return { batches: batches.slice(0, 1) }

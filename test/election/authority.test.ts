@@ -14,7 +14,7 @@ const otherId = [...ours, lease(20, { token: '200:0', of, at: 200 })]
 
 function lookup(pair: string, state: string): Lookup {
   const { producerId, producerEpoch } = token(pair)
-  return { state, producerId, producerEpoch, found: true, sentAt: 1000, answeredAt: 1001 }
+  return { state, producerId, producerEpoch, found: true, sentAt: 1000, respondedAt: 1001 }
 }
 
 const table: readonly [string, string, readonly ReadRecord[], string, string, number, Authority][] = [

@@ -13,7 +13,7 @@ import {
 } from '../../src/election/lease-age.js'
 
 /** A lease of 30 s, written at the broker's 100 s and looked up at the own 1 s. It is new at an offset of 99 s, and over at 129 s. */
-const lease: LeaseEvidence = { startedAt: 100_000, appendedAt: 100_000, answeredAt: 1_000, lengthMs: 30_000 }
+const lease: LeaseEvidence = { startedAt: 100_000, appendedAt: 100_000, respondedAt: 1_000, lengthMs: 30_000 }
 
 function between(least: number, most: number): ClockBounds {
   return { least, most }

@@ -14,7 +14,7 @@ const nothing: readonly ReadRecord[] = []
 
 function lookup(pair: string, state: string): Lookup {
   const { producerId, producerEpoch } = token(pair)
-  return { state, producerId, producerEpoch, found: true, sentAt: 0, answeredAt: 1 }
+  return { state, producerId, producerEpoch, found: true, sentAt: 0, respondedAt: 1 }
 }
 
 function judged(records: readonly ReadRecord[], seen: Lookup, transactionVersion: number, now = 50_000): LookupVerdict {

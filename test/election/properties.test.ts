@@ -115,14 +115,14 @@ describe('evaluate', () => {
     let waits = 0
     fc.assert(
       fc.property(scene, ({ state, self, now }) => {
-        const answer = evaluate(state, self, now, policy)
-        if (answer.decision !== 'wait') return
+        const response = evaluate(state, self, now, policy)
+        if (response.decision !== 'wait') return
         waits++
-        const { until } = answer
+        const { until } = response
         if (until === undefined) throw new Error('A known state gave no instant')
         expect(until).toBeGreaterThan(now)
         for (const at of instantsBetween(state, self, now, until)) {
-          deepStrictEqual(evaluate(state, self, at, policy), answer)
+          deepStrictEqual(evaluate(state, self, at, policy), response)
         }
         expect(evaluate(state, self, until, policy).decision).toBe('challenge')
       }),
@@ -136,21 +136,21 @@ describe('evaluate', () => {
     fc.assert(
       fc.property(scene, fc.boolean(), fc.nat({ max: 200_000 }), ({ state, self, now }, isRegistered, later) => {
         const who: Self = isRegistered ? self : { ...self, ownRegistration: undefined }
-        const answer = evaluate(state, who, now, policy)
+        const response = evaluate(state, who, now, policy)
         const then = evaluate(state, who, now + later, policy)
-        if (answer.decision === 'register' || answer.decision === 'superseded') {
-          counts[answer.decision]++
-          expect(then).toEqual(answer)
-        } else if (answer.decision === 'challenge' && answer.by === 'slot') {
+        if (response.decision === 'register' || response.decision === 'superseded') {
+          counts[response.decision]++
+          expect(then).toEqual(response)
+        } else if (response.decision === 'challenge' && response.by === 'slot') {
           counts.slot++
-          expect(then).toEqual(answer)
-        } else if (answer.decision !== 'wait') {
+          expect(then).toEqual(response)
+        } else if (response.decision !== 'wait') {
           // What a live lease gives ends with it: then there is the slot or the wait for it.
           counts.privilege++
-          const isSame = then.decision === answer.decision
+          const isSame = then.decision === response.decision
           expect(isSame || then.decision === 'wait' || (then.decision === 'challenge' && then.by === 'slot')).toBe(true)
         }
-        expect(then.reregister).toBe(answer.reregister)
+        expect(then.reregister).toBe(response.reregister)
       }),
       { numRuns: rounds(2_000, 20_000) },
     )
@@ -158,9 +158,10 @@ describe('evaluate', () => {
   })
 
   it('reads no clock: moving every instant by the same time moves the answer by that time', () => {
-    const moved = (answer: Evaluation, by: number): Evaluation => {
-      if (answer.decision === 'wait' && answer.until !== undefined) return { ...answer, until: answer.until + by }
-      return answer.decision === 'challenge' ? { ...answer, slot: answer.slot + by } : answer
+    const moved = (response: Evaluation, by: number): Evaluation => {
+      if (response.decision === 'wait' && response.until !== undefined)
+        return { ...response, until: response.until + by }
+      return response.decision === 'challenge' ? { ...response, slot: response.slot + by } : response
     }
     fc.assert(
       fc.property(scene, fc.integer({ min: -1_000_000, max: 1_000_000 }), ({ records, state, self, now }, by) => {

@@ -20,17 +20,17 @@ function run(steps: readonly Step[]): void {
   let memory: StrangerMemory | undefined
   for (const step of steps) {
     const { producerId, producerEpoch } = token(step.pair ?? '100:7')
-    const answeredAt = step.at + 2
+    const respondedAt = step.at + 2
     const lookup: Lookup = {
       state: 'Empty',
       producerId,
       producerEpoch,
       found: step.found ?? true,
       sentAt: step.at,
-      answeredAt,
+      respondedAt,
     }
     const judgement = judgeStranger(memory, lookup, {
-      now: answeredAt,
+      now: respondedAt,
       lastErrorAt: step.lastErrorAt,
       slot,
       leaseMs,

@@ -10,7 +10,7 @@ import { type Fault, StubRegistry } from './stub.js'
 
 const ofSecondSchema = Buffer.of(0, 0, 0, 0, 2, 14)
 const patiently = { timeout: 15_000, interval: 1 }
-const answer =
+const respond =
   (status: number, body = ''): Fault =>
   (response) =>
     response.writeHead(status).end(body)
@@ -34,7 +34,7 @@ function timedRegistry() {
 test.each<[string, Fault]>([
   ['hangs', () => undefined],
   ['dies', (response) => response.destroy()],
-  ['refuses', answer(403)],
+  ['refuses', respond(403)],
 ])('a registry that %s stops no write and costs no term', async (_, fault) => {
   const cluster = new MemoryCluster({ runtime: clock })
   cluster.createTopic('orders')
@@ -81,8 +81,8 @@ test.each<[string, Fault]>([
 })
 
 test.each<[string, Fault]>([
-  ['503', answer(503, '<html>')],
-  ['429', answer(429, 'null')],
+  ['503', respond(503, '<html>')],
+  ['429', respond(429, 'null')],
   ['a reset', (response) => response.destroy()],
   ['a reset within the answer', (response) => response.write('{"sch', () => response.destroy())],
 ])('a request is repeated after %s', async (_, fault) => {
@@ -110,7 +110,7 @@ test("retries neither change nor follow those of the package's other instances",
   const plainClient = (retry = {}) => new PlainClient({ host: stub.url, retry })
   plainClient({ retries: 2, initialRetryTimeInSecs: 0.001 })
   onTestFinished(() => void plainClient({ retries: 3, initialRetryTimeInSecs: 0.1 }))
-  stub.fault = answer(503)
+  stub.fault = respond(503)
   const { registry, timersSet } = timedRegistry()
   const failure = registry.codec('orders').catch((error: unknown) => error)
   await timersSet(3)
@@ -127,7 +127,7 @@ test.each([
   [200, /no schema; check the option url/, '<html>'],
   [200, /more than 16 MiB/, ' '.repeat(17 * 2 ** 20)],
 ])('status %i fails at once: %s', async (status, words, body) => {
-  stub.fault = answer(status, body)
+  stub.fault = respond(status, body)
   const message = expect.stringMatching(words)
   await expect(stub.client().codec('orders')).rejects.toMatchObject({
     code: 'REGISTRY',
@@ -211,7 +211,7 @@ test.each<[string, Partial<SchemaRegistryOptions>]>([
   stub.fault = (response) => {
     const [kind, token = ''] = String(response.req.headers.authorization).split(' ')
     const decoded = kind === 'Basic' ? Buffer.from(token, 'base64').toString() : `shop:${token}`
-    answer(401, JSON.stringify({ message: `${token} is ${decoded}` }))(response)
+    respond(401, JSON.stringify({ message: `${token} is ${decoded}` }))(response)
   }
   await expect(stub.client(options).codec('orders')).rejects.toThrow('401 "*** is shop:***"')
 })

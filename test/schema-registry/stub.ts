@@ -8,7 +8,7 @@ import { ManualClock } from '../../src/testing/clock.js'
 
 export type Fault = (response: ServerResponse) => unknown
 
-interface Answer {
+interface Reply {
   readonly id: number
   readonly guid?: string
   readonly deleted?: boolean
@@ -23,12 +23,12 @@ export class StubRegistry {
   /** Answers in place of the registry while it is set. */
   fault: Fault | undefined
   url = ''
-  readonly #schemas: { readonly subject: string; readonly answer: Answer }[] = []
+  readonly #schemas: { readonly subject: string; readonly answer: Reply }[] = []
   readonly #server = createServer((request, response) => {
     this.requests.push(request)
     // A kept socket could time out just as it is used again, and a client whose clock stands still never retries.
     response.setHeader('connection', 'close')
-    if (this.fault === undefined) this.#answer(request, response)
+    if (this.fault === undefined) this.#respond(request, response)
     else this.fault(response)
   })
 
@@ -54,15 +54,15 @@ export class StubRegistry {
     more: object = {},
   ): void {
     const id = this.#inContextOf(subject).length + 1
-    const answer = { id, schema: JSON.stringify(schema), schemaType, references, ...more }
-    this.#schemas.push({ subject, answer })
+    const response = { id, schema: JSON.stringify(schema), schemaType, references, ...more }
+    this.#schemas.push({ subject, answer: response })
   }
 
-  #inContextOf(given: string | null): readonly { readonly answer: Answer }[] {
+  #inContextOf(given: string | null): readonly { readonly answer: Reply }[] {
     return this.#schemas.filter(({ subject }) => contextOf(subject) === contextOf(given))
   }
 
-  #answer({ url = '' }: IncomingMessage, response: ServerResponse): void {
+  #respond({ url = '' }: IncomingMessage, response: ServerResponse): void {
     const { pathname, searchParams } = new URL(url, this.url)
     const [, route, name, id, version] = pathname.split('/').map(decodeURIComponent)
     const versions = this.#schemas.filter(({ subject }) => subject === name)
@@ -71,7 +71,7 @@ export class StubRegistry {
       versions.at(index)?.answer.deleted && searchParams.get('deleted') !== 'true' ? undefined : versions.at(index)
     const ofId =
       name === 'guids'
-        ? this.#schemas.find(({ answer }) => answer.guid === id)
+        ? this.#schemas.find(({ answer: reply }) => reply.guid === id)
         : this.#inContextOf(searchParams.get('subject'))[Number(id) - 1]
     const found = route === 'schemas' ? ofId : ofSubject
     const format = searchParams.get('format') === 'serialized' && { schema: found?.answer.serialized }

@@ -3,7 +3,7 @@ import type { FrameProxy, Rule } from './frame-proxy.js'
 import { WireWriter } from './wire.js'
 
 /** The body of a SaslAuthenticate response in version 1. Without a `refusal` it accepts the log-in. */
-export function logInAnswer(refusal?: string, sessionMs = 0): Buffer {
+export function logInResponse(refusal?: string, sessionMs = 0): Buffer {
   const reason = refusal === undefined ? null : `[446c81dc-9ab3-4d4b-b174-4ecd9baa406c]: ${refusal}`
   const writer = new WireWriter().int16(reason === null ? 0 : 58).string(reason)
   return writer.int32(0).int64(BigInt(sessionMs)).toBuffer()
@@ -20,6 +20,6 @@ export function limitLogIns(proxy: FrameProxy, perSecond: number): Rule {
   }
   return proxy.rule(
     { api: 'SaslAuthenticate', when: isOverLimit, times: Number.POSITIVE_INFINITY },
-    { do: 'rewriteAnswer', rewrite: () => logInAnswer('Too many connects') },
+    { do: 'rewriteAnswer', rewrite: () => logInResponse('Too many connects') },
   )
 }

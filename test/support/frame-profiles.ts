@@ -78,15 +78,15 @@ export function newestVersion({ newest, offersOthers }: ServerProfile, apiKey: n
 }
 
 /** The body of Kafka's answer as the server would give it. */
-export function answerOf(profile: ServerProfile, apiKey: number, apiVersion: number, body: Buffer): Buffer {
+export function responseOf(profile: ServerProfile, apiKey: number, apiVersion: number, body: Buffer): Buffer {
   if (apiKey === apiKeys.ApiVersions) return offeredVersions(profile, apiVersion, body)
   if (Object.keys(profile.codes).length === 0) return body
-  const answer = Buffer.from(body)
+  const response = Buffer.from(body)
   for (const at of codeOffsets(apiKey, apiVersion, body)) {
     const code = body.readInt16BE(at)
-    answer.writeInt16BE(profile.codes[code] ?? code, at)
+    response.writeInt16BE(profile.codes[code] ?? code, at)
   }
-  return answer
+  return response
 }
 
 function offeredVersions(profile: ServerProfile, apiVersion: number, body: Buffer): Buffer {

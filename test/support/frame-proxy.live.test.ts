@@ -14,9 +14,9 @@ async function endOffset(broker: string, topic: string): Promise<bigint> {
     .int32(-1)
     .int8(0)
     .array([topic], (writer) => writer.string(topic).array([0], (partition) => partition.int32(0).int32(-1).int64(-1n)))
-  const answer = await connection.request('ListOffsets', 4, body.toBuffer())
-  answer.int32()
-  const offsets = answer.array((reader) => {
+  const response = await connection.request('ListOffsets', 4, body.toBuffer())
+  response.int32()
+  const offsets = response.array((reader) => {
     reader.string()
     return reader.array((partition) => {
       partition.int32()
@@ -75,7 +75,7 @@ describe('redirected addresses', () => {
   })
 
   test.each([0, 1, 2, 3, 4])('FindCoordinator v%i', async (version) => {
-    const answer = (host: string, port: number): Buffer => {
+    const respond = (host: string, port: number): Buffer => {
       const writer = new WireWriter()
       if (version >= 1) writer.int32(0)
       if (version === 4) {
@@ -89,9 +89,9 @@ describe('redirected addresses', () => {
       if (version >= 1) writer.string(null)
       return writer.int32(1).string(host).int32(port).toBuffer()
     }
-    const told = await redirectAddresses(apiKeys.FindCoordinator, version, answer('a', 10), redirect)
-    expect(told).toEqual(answer('via-a', 11))
-    const none = answer('', -1)
+    const told = await redirectAddresses(apiKeys.FindCoordinator, version, respond('a', 10), redirect)
+    expect(told).toEqual(respond('via-a', 11))
+    const none = respond('', -1)
     expect(await redirectAddresses(apiKeys.FindCoordinator, version, none, redirect)).toEqual(none)
   })
 
@@ -158,7 +158,7 @@ describeWithKafka('a proxy before one broker', { nodes: 1, transactionVersion: 2
   test('drop: the broker never gets the request', async () => {
     const rule = proxy.rule({ api: 'Produce', when: (request) => request.mentions(topic) }, { do: 'drop' })
     await expect(send('lost')).rejects.toThrow()
-    await expect((await rule.hit()).answered).rejects.toThrow('dropped the request')
+    await expect((await rule.hit()).responded).rejects.toThrow('dropped the request')
     expect(await endOffset(broker(), topic)).toBe(1n)
     expect(await send('next')).toBe('1')
   })
@@ -166,8 +166,8 @@ describeWithKafka('a proxy before one broker', { nodes: 1, transactionVersion: 2
   test('dropAnswer: the broker applies what the client sees fail', async () => {
     const rule = proxy.rule({ api: 'Produce' }, { do: 'dropAnswer' })
     await expect(send('applied')).rejects.toThrow()
-    const answer = new WireReader(await (await rule.hit()).answered)
-    expect(answer.remaining).toBeGreaterThan(0)
+    const response = new WireReader(await (await rule.hit()).responded)
+    expect(response.remaining).toBeGreaterThan(0)
     expect(await endOffset(broker(), topic)).toBe(2n)
   })
 
@@ -178,7 +178,7 @@ describeWithKafka('a proxy before one broker', { nodes: 1, transactionVersion: 2
     expect(await endOffset(broker(), topic)).toBe(1n)
     const held = await rule.hit()
     held.release()
-    await held.answered
+    await held.responded
     expect(await endOffset(broker(), topic)).toBe(2n)
   })
 
@@ -191,7 +191,7 @@ describeWithKafka('a proxy before one broker', { nodes: 1, transactionVersion: 2
     await producer.connect()
     expect(await send('overtaking')).toBe('1')
     rule.release()
-    await held.answered
+    await held.responded
     expect(await endOffset(broker(), topic)).toBe(3n)
   })
 
@@ -210,7 +210,7 @@ describeWithKafka('a proxy before one broker', { nodes: 1, transactionVersion: 2
   test('holdAnswer: the broker has applied it while the client waits', async () => {
     const rule = proxy.rule({ api: 'Produce' }, { do: 'holdAnswer' })
     const sending = send('waiting')
-    await (await rule.hit()).answered
+    await (await rule.hit()).responded
     expect(await endOffset(broker(), topic)).toBe(2n)
     rule.release()
     expect(await sending).toBe('1')
@@ -274,7 +274,7 @@ describeWithKafka('a proxy before one broker', { nodes: 1, transactionVersion: 2
     await expect(send('silent')).rejects.toThrow()
     expect(await endOffset(broker(), topic)).toBe(1n)
     silence.lift()
-    await (await seen).answered
+    await (await seen).responded
     expect(await endOffset(broker(), topic)).toBe(2n)
   })
 
@@ -282,7 +282,7 @@ describeWithKafka('a proxy before one broker', { nodes: 1, transactionVersion: 2
     const silence = proxy.silence('toClient', broker())
     const seen = proxy.seen('Produce')
     await expect(send('silent')).rejects.toThrow()
-    await (await seen).answered
+    await (await seen).responded
     expect(await endOffset(broker(), topic)).toBe(2n)
     silence.lift()
     expect(await send('again')).toBe('2')

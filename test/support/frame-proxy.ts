@@ -9,7 +9,7 @@
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import { advertisesAddresses, redirectAddresses } from './frame-addresses.js'
-import { answerOf, newestVersion, type ServerProfile } from './frame-profiles.js'
+import { newestVersion, responseOf, type ServerProfile } from './frame-profiles.js'
 import {
   type ApiKeyName,
   answerBodyOffset,
@@ -67,7 +67,7 @@ export interface ProxiedRequest {
   /** Whether `text` occurs in the body as UTF-8: a role's name, a topic's. */
   mentions(text: string): boolean
   /** The body of the broker's own answer: from here on the broker has applied it. Rejects if it will never come. */
-  readonly answered: Promise<Buffer>
+  readonly responded: Promise<Buffer>
   /** Lets a held request, or a held answer, go on. */
   release(): void
 }
@@ -97,7 +97,7 @@ interface Exchange {
   readonly frame: Buffer
   readonly fault: Fault | undefined
   readonly released: Promise<void>
-  readonly answer: (body: Buffer) => void
+  readonly respond: (body: Buffer) => void
   readonly lost: (error: Error) => void
 }
 
@@ -398,7 +398,7 @@ class ProxiedConnection {
     const upstream = connect({ ...parseAddress(this.broker), noDelay: true })
     const splitter = new FrameSplitter()
     upstream.on('data', (chunk) => {
-      for (const frame of splitter.push(chunk)) this.#receiveAnswer(frame)
+      for (const frame of splitter.push(chunk)) this.#receiveResponse(frame)
     })
     upstream.on('error', () => {})
     upstream.on('close', () => {
@@ -434,14 +434,14 @@ class ProxiedConnection {
     const clientId = reader.string()
     if (isFlexible(apiKey, apiVersion)) reader.tags()
     const body = frame.subarray(reader.offset)
-    let answer: (body: Buffer) => void = () => {}
+    let respond: (body: Buffer) => void = () => {}
     let lost: (error: Error) => void = () => {}
     let release: () => void = () => {}
-    const answered = new Promise<Buffer>((resolve, reject) => {
-      answer = resolve
+    const responded = new Promise<Buffer>((resolve, reject) => {
+      respond = resolve
       lost = reject
     })
-    answered.catch(ignoredUnlessAwaited)
+    responded.catch(ignoredUnlessAwaited)
     const released = new Promise<void>((resolve) => {
       release = resolve
     })
@@ -453,11 +453,11 @@ class ProxiedConnection {
       broker: this.broker,
       body,
       mentions: (text) => body.includes(text),
-      answered,
+      responded,
       release,
     }
     const fault = this.#hooks.arrived(request)
-    return { request, correlationId, frame, fault, released, answer, lost }
+    return { request, correlationId, frame, fault, released, respond, lost }
   }
 
   async #deliverRequest(exchange: Exchange): Promise<void> {
@@ -483,7 +483,7 @@ class ProxiedConnection {
     this.#upstream.write(framed(exchange.frame))
   }
 
-  #receiveAnswer(frame: Buffer): void {
+  #receiveResponse(frame: Buffer): void {
     const correlationId = frame.readInt32BE(0)
     const exchange = this.#inFlight.get(correlationId)
     if (exchange === undefined) return
@@ -491,14 +491,14 @@ class ProxiedConnection {
     const at = answerBodyOffset(exchange.request.apiKey, exchange.request.apiVersion, frame)
     const header = frame.subarray(0, at)
     const body = frame.subarray(at)
-    exchange.answer(body)
+    exchange.respond(body)
     this.#settle()
     this.#toClient = this.#toClient
-      .then(() => this.#deliverAnswer(exchange, header, body))
+      .then(() => this.#deliverResponse(exchange, header, body))
       .catch((error) => this.#fail(error))
   }
 
-  async #deliverAnswer({ request, fault, released }: Exchange, header: Buffer, answer: Buffer): Promise<void> {
+  async #deliverResponse({ request, fault, released }: Exchange, header: Buffer, response: Buffer): Promise<void> {
     if (fault?.do === 'delayAnswer') await delay(fault.ms, undefined, { signal: this.#hooks.closed })
     if (fault?.do === 'holdAnswer') await released
     await this.#hooks.passable('toClient')
@@ -509,7 +509,7 @@ class ProxiedConnection {
     }
     const { profile } = this.#hooks
     const isImitated = profile !== undefined && request.clientId !== wireClientId
-    let body = isImitated ? answerOf(profile, request.apiKey, request.apiVersion, answer) : answer
+    let body = isImitated ? responseOf(profile, request.apiKey, request.apiVersion, response) : response
     if (advertisesAddresses(request.apiKey)) {
       body = await redirectAddresses(request.apiKey, request.apiVersion, body, this.#hooks.redirect)
     }
@@ -522,11 +522,11 @@ class ProxiedConnection {
     if (!this.#client.destroyed) return
     if (this.#upstream.destroyed) {
       if (this.#undelivered === 0) this.#hooks.ended()
-    } else if (this.#undelivered === 0 && !this.#awaitsTreatedAnswer()) this.#upstream.end()
+    } else if (this.#undelivered === 0 && !this.#awaitsTreatedResponse()) this.#upstream.end()
   }
 
   /** A treated request's answer is waited for even without the client, because a test may look at it. */
-  #awaitsTreatedAnswer(): boolean {
+  #awaitsTreatedResponse(): boolean {
     return [...this.#inFlight.values()].some(({ fault }) => fault !== undefined)
   }
 

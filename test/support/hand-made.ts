@@ -58,9 +58,9 @@ export class HandMade {
   async mint(expected: Pair = noPair, timeoutMs: number = 60_000): Promise<Pair & { readonly errorCode: number }> {
     const body = new WireWriter().compactString(this.#transactionalId).int32(timeoutMs)
     body.int64(expected.producerId).int16(expected.producerEpoch).tags()
-    const answer = await this.#connection.request('InitProducerId', 4, body.toBuffer())
-    answer.int32()
-    return { errorCode: answer.int16(), producerId: answer.int64(), producerEpoch: answer.int16() }
+    const response = await this.#connection.request('InitProducerId', 4, body.toBuffer())
+    response.int32()
+    return { errorCode: response.int16(), producerId: response.int64(), producerEpoch: response.int16() }
   }
 
   /** AddPartitionsToTxn v3 of partition 0 of a topic. */
@@ -72,9 +72,9 @@ export class HandMade {
         .compactArray([partition], (inner, index) => inner.int32(index))
         .tags(),
     )
-    const answer = await this.#connection.request('AddPartitionsToTxn', 3, body.tags().toBuffer())
-    answer.int32()
-    const [codes] = answer.compactArray((reader) => {
+    const response = await this.#connection.request('AddPartitionsToTxn', 3, body.tags().toBuffer())
+    response.int32()
+    const [codes] = response.compactArray((reader) => {
       reader.compactString()
       const ofTopic = reader.compactArray((inner) => {
         inner.int32()
@@ -135,8 +135,8 @@ export class HandMade {
         )
         .tags(),
     )
-    const answer = await this.#connection.request('Produce', 9, body.tags().toBuffer())
-    const [answers] = answer.compactArray((reader) => {
+    const response = await this.#connection.request('Produce', 9, body.tags().toBuffer())
+    const [responses] = response.compactArray((reader) => {
       reader.compactString()
       return reader.compactArray((inner) => {
         inner.int32()
@@ -152,7 +152,7 @@ export class HandMade {
         return told
       })
     })
-    return answers?.[0] ?? { errorCode: -1, baseOffset: -1n }
+    return responses?.[0] ?? { errorCode: -1, baseOffset: -1n }
   }
 
   /** EndTxn. Version 5 and above answers the pair that is valid from then on, as clients of transaction version 2 use it. */
@@ -162,12 +162,12 @@ export class HandMade {
     version: 3 | 5 = 3,
   ): Promise<Pair & { readonly errorCode: number }> {
     const body = new WireWriter().compactString(this.#transactionalId).int64(pair.producerId).int16(pair.producerEpoch)
-    const answer = await this.#connection.request('EndTxn', version, body.boolean(committed).tags().toBuffer())
-    answer.int32()
-    const errorCode = answer.int16()
+    const response = await this.#connection.request('EndTxn', version, body.boolean(committed).tags().toBuffer())
+    response.int32()
+    const errorCode = response.int16()
     return version === 3
       ? { errorCode, ...noPair }
-      : { errorCode, producerId: answer.int64(), producerEpoch: answer.int16() }
+      : { errorCode, producerId: response.int64(), producerEpoch: response.int16() }
   }
 
   /** WriteTxnMarkers v1, as only a coordinator sends it: a marker in a partition of the topic, whatever the coordinator knows. */
@@ -188,8 +188,8 @@ export class HandMade {
       )
       writer.int32(coordinatorEpoch).tags()
     })
-    const answer = await this.#connection.request('WriteTxnMarkers', 1, body.tags().toBuffer())
-    const [codes] = answer.compactArray((reader) => {
+    const response = await this.#connection.request('WriteTxnMarkers', 1, body.tags().toBuffer())
+    const [codes] = response.compactArray((reader) => {
       reader.int64()
       const ofTopics = reader.compactArray((inner) => {
         inner.compactString()
@@ -212,8 +212,8 @@ export class HandMade {
 /** Repeats `ask` until its code is none of those that pass by themselves. */
 export async function untilIdle<T extends number | { readonly errorCode: number }>(ask: () => Promise<T>): Promise<T> {
   for (;;) {
-    const answer = await ask()
-    if (!passingCodes.has(typeof answer === 'number' ? answer : answer.errorCode)) return answer
+    const response = await ask()
+    if (!passingCodes.has(typeof response === 'number' ? response : response.errorCode)) return response
     await delay(1)
   }
 }

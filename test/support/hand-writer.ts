@@ -78,16 +78,16 @@ export class HandWriter {
     outcome: 'commit' | 'abort' = 'commit',
   ): Promise<readonly bigint[]> {
     expectNoError('AddPartitionsToTxn', await untilIdle(() => this.wire.addPartition(this.pair, topic)))
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       batches.map((records) => {
         const baseSequence = this.#sequences.get(topic) ?? 0
         this.#sequences.set(topic, baseSequence + records.length)
         return this.wire.produce(this.pair, topic, records, { baseSequence })
       }),
     )
-    for (const { errorCode } of answers) expectNoError('Produce', errorCode)
+    for (const { errorCode } of responses) expectNoError('Produce', errorCode)
     expectNoError('EndTxn', (await this.wire.endTransaction(this.pair, outcome === 'commit')).errorCode)
-    return answers.map(({ baseOffset }) => baseOffset)
+    return responses.map(({ baseOffset }) => baseOffset)
   }
 
   close(): void {
@@ -146,8 +146,8 @@ export async function batchesOf(
     if (node === undefined) return { logStart: -1n, batches: [] }
     const offset = async (at: 'earliest' | 'latest'): Promise<bigint> => {
       const partitions = [{ partition: 0, currentLeaderEpoch: -1, at }]
-      const answer = await connection.request(node, 'work', { api: 'ListOffsets', topic, partitions }, options)
-      return answer.partitions[0]?.offset ?? -1n
+      const response = await connection.request(node, 'work', { api: 'ListOffsets', topic, partitions }, options)
+      return response.partitions[0]?.offset ?? -1n
     }
     const logStart = await offset('earliest')
     // The leader may get the partition between two questions, and nothing can be fetched from -1.
@@ -155,7 +155,7 @@ export async function batchesOf(
     const end = await offset('latest')
     const batches: FetchedBatch[] = []
     for (let position = logStart; position < end; ) {
-      const answer = await connection.request(
+      const response = await connection.request(
         node,
         'work',
         {
@@ -169,7 +169,7 @@ export async function batchesOf(
         },
         options,
       )
-      for (const batch of answer.partitions[0]?.batches ?? []) {
+      for (const batch of response.partitions[0]?.batches ?? []) {
         if (batch.lastOffset < position) continue
         batches.push(batch)
         position = batch.lastOffset + 1n

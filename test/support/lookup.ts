@@ -50,9 +50,9 @@ export async function mintByHand(bootstrap: readonly string[], transactionalId: 
   try {
     const body = new WireWriter().compactString(transactionalId).int32(60_000).int64(-1n).int16(-1).tags().toBuffer()
     for (;;) {
-      const answer = await connection.request('InitProducerId', 4, body)
-      answer.int32()
-      const errorCode = answer.int16()
+      const response = await connection.request('InitProducerId', 4, body)
+      response.int32()
+      const errorCode = response.int16()
       if (errorCode === 0) return
       // CONCURRENT_TRANSACTIONS passes once the markers of the last transaction are written.
       if (errorCode !== 51) throw new Error(`InitProducerId of '${transactionalId}' answered ${errorCode}`)
@@ -70,9 +70,9 @@ async function findCoordinator(seed: string, transactionalId: string): Promise<s
       .compactArray([transactionalId], (writer, key) => writer.compactString(key))
       .tags()
       .toBuffer()
-    const answer = await connection.request('FindCoordinator', 4, body)
-    answer.int32()
-    const [found] = answer.compactArray((reader) => {
+    const response = await connection.request('FindCoordinator', 4, body)
+    response.int32()
+    const [found] = response.compactArray((reader) => {
       reader.compactString()
       reader.int32()
       const address = `${reader.compactString()}:${reader.int32()}`
@@ -94,9 +94,9 @@ async function describeAt(coordinator: string, transactionalId: string): Promise
       .compactArray([transactionalId], (writer, id) => writer.compactString(id))
       .tags()
       .toBuffer()
-    const answer = await connection.request('DescribeTransactions', 0, body)
-    answer.int32()
-    const [view] = answer.compactArray((reader) => {
+    const response = await connection.request('DescribeTransactions', 0, body)
+    response.int32()
+    const [view] = response.compactArray((reader) => {
       const errorCode = reader.int16()
       reader.compactString()
       const state = reader.compactString() ?? ''

@@ -19,10 +19,10 @@ const inFlight = 200
 export async function mintOnce(coordinator: WireConnection, transactionalId: string): Promise<MintedPair> {
   const body = new WireWriter().compactString(transactionalId).int32(60_000).int64(-1n).int16(-1).tags().toBuffer()
   for (;;) {
-    const answer = await coordinator.request('InitProducerId', 4, body)
-    answer.int32()
-    const errorCode = answer.int16()
-    if (errorCode === 0) return { producerId: answer.int64(), producerEpoch: answer.int16() }
+    const response = await coordinator.request('InitProducerId', 4, body)
+    response.int32()
+    const errorCode = response.int16()
+    if (errorCode === 0) return { producerId: response.int64(), producerEpoch: response.int16() }
     // CONCURRENT_TRANSACTIONS passes, and so does what a broker answers that begins to be the coordinator; else the test runs out.
     if (![51, 14, 15, 16].includes(errorCode)) throw new Error(`InitProducerId answered ${errorCode}`)
   }

@@ -112,19 +112,19 @@ export async function findLeaders(bootstrap: readonly string[], topic: string): 
 async function leadersBy(connection: WireConnection, topic: string): Promise<readonly Leader[]> {
   const createTopic = false
   const body = new WireWriter().array([topic], (writer, name) => writer.string(name)).boolean(createTopic)
-  const answer = await connection.request('Metadata', 4, body.toBuffer())
-  answer.int32() // Throttle time.
+  const response = await connection.request('Metadata', 4, body.toBuffer())
+  response.int32() // Throttle time.
   const brokers = new Map(
-    answer.array((reader) => {
+    response.array((reader) => {
       const id = reader.int32()
       const address = `${reader.string()}:${reader.int32()}`
       reader.string() // Rack.
       return [id, address] as const
     }),
   )
-  answer.string() // Cluster id.
-  answer.int32() // Controller.
-  const [found] = answer.array((reader) => {
+  response.string() // Cluster id.
+  response.int32() // Controller.
+  const [found] = response.array((reader) => {
     const code = reader.int16()
     reader.string()
     reader.boolean()
@@ -175,9 +175,9 @@ async function listEnd(
     .array([topic], (writer, name) => {
       writer.string(name).array([partition], (inner, index) => inner.int32(index).int64(latest))
     })
-  const answer = await connection.request('ListOffsets', 2, body.toBuffer())
-  answer.int32()
-  const found = onlyPartition(answer, (reader) => {
+  const response = await connection.request('ListOffsets', 2, body.toBuffer())
+  response.int32()
+  const found = onlyPartition(response, (reader) => {
     const code = reader.int16()
     reader.int64() // Timestamp.
     return { code, offset: reader.int64() }
@@ -238,9 +238,9 @@ export async function fetch(
       })
     })
   // Version 5 is the first that tells where the log starts; versions above 6 want sessions.
-  const answer = await connection.request('Fetch', 5, body.toBuffer())
-  answer.int32()
-  const found = onlyPartition(answer, (reader) => {
+  const response = await connection.request('Fetch', 5, body.toBuffer())
+  response.int32()
+  const found = onlyPartition(response, (reader) => {
     const code = reader.int16()
     reader.int64() // High watermark.
     reader.int64() // Last stable offset.

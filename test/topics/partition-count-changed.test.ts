@@ -12,12 +12,12 @@ const now = 12
 /** The cluster as it was before the topic got its last partitions. */
 const withFewerPartitions = (): ConnectableCluster =>
   interposed(cluster, async ({ request }, pass) => {
-    const answer = await pass()
-    if (request.api !== 'Metadata' || !('topics' in answer)) return answer
-    const topics = (answer.topics as readonly { topic: string; partitions: readonly unknown[] }[]).map((one) =>
+    const response = await pass()
+    if (request.api !== 'Metadata' || !('topics' in response)) return response
+    const topics = (response.topics as readonly { topic: string; partitions: readonly unknown[] }[]).map((one) =>
       one.topic === topic ? { ...one, partitions: one.partitions.slice(0, before) } : one,
     )
-    return { ...answer, topics } as typeof answer
+    return { ...response, topics } as typeof response
   })
 
 test('the role of a live leader is not taken, and the error names the former count', async () => {

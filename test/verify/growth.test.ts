@@ -23,7 +23,7 @@ describe('the rules', () => {
     const empty = { bytes: 0, markerBytes: 0, longestMarkerRunBytes: 0, uncleanedMs: 0, accuracy: 'exact' } as const
     return judgeGrowth({
       kind: 'coordination',
-      check: { name: 't', settings: { kind: 'answered', value } },
+      check: { name: 't', settings: { kind: 'responded', value } },
       partitions: sizes.map((size, partition) => ({ ...empty, partition, ...size })),
       broker: { id: 1, host: 'one', port: 9092 },
       ...more,
@@ -90,7 +90,7 @@ describe('the rules', () => {
     const value = new Map(stateGrowthSettings)
     if (found === undefined) value.delete(setting)
     else value.set(setting, found)
-    const check = { name: 't', settings: { kind: 'answered', value } } as const
+    const check = { name: 't', settings: { kind: 'responded', value } } as const
     for (const size of [{}, markers(420)]) {
       const ofErasure = (kind: GrowthFacts['kind']) =>
         judged({}, [size], { kind, check }).filter(({ why }) => why?.includes('erasure'))
@@ -114,7 +114,7 @@ describe('the rules', () => {
   })
 
   test('no command shortens a retention, and advice to shorten it names the price', () => {
-    const unread = { check: { name: 't', settings: { kind: 'unanswered', reason: 'no' } } } as const
+    const unread = { check: { name: 't', settings: { kind: 'no-response', reason: 'no' } } } as const
     const findings = [
       ...judged({ ...earlier, 'segment.bytes': '1073741824' }, [run(640 * mebibyte)]),
       ...judged({ 'delete.retention.ms': '-1' }, [markers(640)]),

@@ -29,14 +29,14 @@ import { leaseRecord, registrationRecord } from '../support/hand-writer.js'
 import type { Step } from '../support/scripted-connection.js'
 import { lost, unreachable } from '../support/scripted-connection.js'
 
-const answered = <T>(value: T): Asked<T> => ({ kind: 'answered', value })
+const responded = <T>(value: T): Asked<T> => ({ kind: 'responded', value })
 const forbidden: Asked<never> = {
   kind: 'forbidden',
   operation: 'DescribeConfigs',
   resource: 'the cluster',
   reason: 'DescribeConfigs answered CLUSTER_AUTHORIZATION_FAILED (31)',
 }
-const silent: Asked<never> = { kind: 'unanswered', reason: 'timeout' }
+const silent: Asked<never> = { kind: 'no-response', reason: 'timeout' }
 const told = (findings: readonly Judgement[]): readonly string[] =>
   findings.map(({ severity, code, found }) => `${severity} ${code}: ${found}`)
 
@@ -54,8 +54,8 @@ describe('brokers', () => {
     const features = new Map([['transaction.version', changes.level ?? 2]])
     return {
       node: { ...node, id: changes.id ?? 1 },
-      versions: changes.versions ?? answered({ errorCode: 0, apis, features }),
-      settings: changes.settings ?? answered(new Map([['transaction.max.timeout.ms', '900000']])),
+      versions: changes.versions ?? responded({ errorCode: 0, apis, features }),
+      settings: changes.settings ?? responded(new Map([['transaction.max.timeout.ms', '900000']])),
     }
   }
 
@@ -81,12 +81,12 @@ describe('brokers', () => {
     ['on version 1', [broker({ level: 1 })], ['info transaction-version: transaction.version = 1']],
     [
       'whose longest transaction just suffices',
-      [broker({ settings: answered(new Map([['transaction.max.timeout.ms', '30000']])) })],
+      [broker({ settings: responded(new Map([['transaction.max.timeout.ms', '30000']])) })],
       [],
     ],
     [
       'whose longest transaction is too short',
-      [broker({ settings: answered(new Map([['transaction.max.timeout.ms', '29999']])) })],
+      [broker({ settings: responded(new Map([['transaction.max.timeout.ms', '29999']])) })],
       ['error transaction-timeout: transaction.max.timeout.ms = 29999'],
     ],
     [
@@ -111,15 +111,15 @@ describe('brokers', () => {
       { apiKey: 24, minVersion: 0, maxVersion: addPartitions },
       { apiKey: 0, minVersion: 0, maxVersion: produce },
     ]
-    const versions = answered({ errorCode: 0, apis, features: new Map() })
+    const versions = responded({ errorCode: 0, apis, features: new Map() })
     const settings =
-      setting === undefined ? forbidden : answered(new Map([['transaction.partition.verification.enable', setting]]))
+      setting === undefined ? forbidden : responded(new Map([['transaction.partition.verification.enable', setting]]))
     const findings = judgeBrokers([broker({ versions, settings })], [], 30_000)
     expect(findings.filter(({ broker }) => broker === 1).map(({ severity }) => severity)).toEqual(expected)
   })
 
   test('that serve only other versions', () => {
-    const versions = answered({
+    const versions = responded({
       errorCode: 0,
       apis: ranges.map((range) => (range.apiKey === 26 ? { apiKey: 26, minVersion: 5, maxVersion: 6 } : range)),
       features: new Map([['transaction.version', 2]]),
@@ -158,23 +158,23 @@ function topicOf(replicas: number, changes: Partial<MetadataTopic['partitions'][
 }
 
 function checkOf(topic: Asked<MetadataTopic>, changes: Record<string, string> = {}, brokerCount = 3): TopicCheck {
-  return { name: 't', topic, settings: answered(new Map(Object.entries({ ...settings, ...changes }))), brokerCount }
+  return { name: 't', topic, settings: responded(new Map(Object.entries({ ...settings, ...changes }))), brokerCount }
 }
 
 describe('topics', () => {
   const wanted = { create: true, partitions: 16, partitionsAreFixed: false }
-  const three = answered(topicOf(3))
+  const three = responded(topicOf(3))
 
   test.each<[string, TopicCheck, readonly string[]]>([
     ['as wanted', checkOf(three), []],
     [
       'replication 1',
-      checkOf(answered(topicOf(1)), { 'min.insync.replicas': '1' }),
+      checkOf(responded(topicOf(1)), { 'min.insync.replicas': '1' }),
       ['warning topic-replication: replication 1'],
     ],
     [
       'replication 2',
-      checkOf(answered(topicOf(2)), { 'min.insync.replicas': '1' }),
+      checkOf(responded(topicOf(2)), { 'min.insync.replicas': '1' }),
       ['warning topic-replication: replication 2'],
     ],
     [
@@ -194,17 +194,17 @@ describe('topics', () => {
     ],
     [
       'a replica behind',
-      checkOf(answered(topicOf(3, { inSyncReplicas: [1, 2] }))),
+      checkOf(responded(topicOf(3, { inSyncReplicas: [1, 2] }))),
       ['warning partition-unavailable: 2 of 3 replicas in sync'],
     ],
     [
       'too few in sync',
-      checkOf(answered(topicOf(3, { inSyncReplicas: [1] }))),
+      checkOf(responded(topicOf(3, { inSyncReplicas: [1] }))),
       ['error partition-unavailable: 1 of 3 replicas in sync'],
     ],
     [
       'no leader',
-      checkOf(answered(topicOf(3, { leaderId: -1, inSyncReplicas: [1, 2] }))),
+      checkOf(responded(topicOf(3, { leaderId: -1, inSyncReplicas: [1, 2] }))),
       ['error partition-unavailable: no leader, 2 of 3 replicas in sync'],
     ],
     [
@@ -238,7 +238,7 @@ describe('topics', () => {
 
   test('that of fleets: nothing where there is none, and more is demanded of it', () => {
     const partitions = Array.from({ length: 16 }, () => topicOf(3).partitions).flat()
-    const sixteen = answered({ ...topicOf(3), partitions })
+    const sixteen = responded({ ...topicOf(3), partitions })
     for (const check of [
       checkOf(sixteen),
       checkOf({ kind: 'absent', reason: 'no' }),
@@ -267,7 +267,7 @@ describe('topics', () => {
     ])
     const unclean = judgeTransactionLog(checkOf(three, { 'unclean.leader.election.enable': 'true' }), 3)
     expect(told(unclean)).toEqual(['error transaction-log: unclean.leader.election.enable = true'])
-    const weak = judgeTransactionLog(checkOf(answered(topicOf(2)), { 'min.insync.replicas': '2' }), 3)
+    const weak = judgeTransactionLog(checkOf(responded(topicOf(2)), { 'min.insync.replicas': '2' }), 3)
     expect(told(weak)).toEqual([
       'warning transaction-log: replication 2',
       'warning transaction-log: min.insync.replicas = 2 of 2 replicas',
@@ -281,7 +281,7 @@ describe('permissions', () => {
     authorizedOperations: bits.reduce((all, bit) => all | (1 << bit), 0),
   })
   const allow = (principal: string, operation: number, isAllowed = true) => ({ principal, operation, isAllowed })
-  const members = answered([allow('User:m', 4)])
+  const members = responded([allow('User:m', 4)])
   const byName = 'info write-held-widely: User:m may write'
 
   test.each<[string, MetadataTopic, Parameters<typeof judgeTopicPermissions>[1], readonly string[]]>([
@@ -297,7 +297,7 @@ describe('permissions', () => {
     [
       'nobody by name',
       mayDo(3, 4),
-      answered([allow('User:m', 3)]),
+      responded([allow('User:m', 3)]),
       ['info write-held-widely: no ACL grants WRITE: either only super users may write, or everybody'],
     ],
     [
@@ -309,13 +309,13 @@ describe('permissions', () => {
     [
       'writers, readers and who is refused',
       mayDo(3, 4),
-      answered([allow('User:b', 4), allow('User:a', 2), allow('User:c', 3), allow('User:*', 4, false)]),
+      responded([allow('User:b', 4), allow('User:a', 2), allow('User:c', 3), allow('User:*', 4, false)]),
       ['info write-held-widely: User:a, User:b may write'],
     ],
     [
       'everybody',
       mayDo(3, 4),
-      answered([allow('User:b', 4), allow('User:*', 2)]),
+      responded([allow('User:b', 4), allow('User:*', 2)]),
       ['warning write-held-widely: User:* may write'],
     ],
   ])('%s', (_, topic, acls, expected) => {
@@ -323,13 +323,13 @@ describe('permissions', () => {
   })
 
   test('of ids', () => {
-    const yes = answered(true)
-    expect(judgeRolePermissions([{ role: 'r', describe: answered({}), write: yes }])).toEqual([])
+    const yes = responded(true)
+    expect(judgeRolePermissions([{ role: 'r', describe: responded({}), write: yes }])).toEqual([])
     expect(judgeRolePermissions([{ role: 'r', describe: { kind: 'absent', reason: 'no' }, write: yes }])).toEqual([])
     expect(told(judgeRolePermissions([{ role: 'r', describe: forbidden, write: forbidden }]))).toEqual([
       "warning permission-missing: this principal may not DESCRIBE the transactional id 'r'",
     ])
-    expect(told(judgeRolePermissions([{ role: 'r', describe: answered({}), write: answered(false) }]))).toEqual([
+    expect(told(judgeRolePermissions([{ role: 'r', describe: responded({}), write: responded(false) }]))).toEqual([
       "warning permission-missing: this principal may not WRITE the transactional id 'r'",
     ])
     expect(told(judgeRolePermissions([{ role: 'r', describe: silent, write: silent }]))).toEqual([
@@ -369,7 +369,7 @@ describe('transactions', () => {
       transactionStart,
     })
     const judged = (start: bigint, ageMs: number, longestMs?: number): readonly string[] =>
-      told(judgeProducers('t', answered(new Map([[3, [producer(start, ageMs)]]])), longestMs, now))
+      told(judgeProducers('t', responded(new Map([[3, [producer(start, ageMs)]]])), longestMs, now))
     expect(judged(-1n, 10_000_000)).toEqual([])
     expect(judged(7n, 930_000)).toEqual([])
     expect(judged(7n, 930_001)).toEqual([
@@ -553,7 +553,7 @@ describe('findings', () => {
 
   test('say what would have let a question be answered', () => {
     expect(notChecked('x', { kind: 'unsupported', reason: 'old' }).remedy).toMatch(/^upgrade the brokers/)
-    expect(notChecked('x', { kind: 'unanswered', reason: 'late' }, { broker: 3 })).toMatchObject({ broker: 3 })
+    expect(notChecked('x', { kind: 'no-response', reason: 'late' }, { broker: 3 })).toMatchObject({ broker: 3 })
   })
 })
 
@@ -570,13 +570,13 @@ describe('questions', () => {
   const configs = (errorCode: number) => ({ errorCode, errorMessage: null, configs: new Map([['a', 'b']]) })
 
   test.each<[string, readonly Step<'DescribeBrokerConfigs'>[], Asked<unknown>['kind'], number]>([
-    ['answered', [configs(0)], 'answered', 1],
+    ['responded', [configs(0)], 'responded', 1],
     ['refused for want of a permission', [configs(31)], 'forbidden', 1],
     ['refused for good', [configs(42)], 'refused', 1],
     ['of an old broker', [{ fails: 'unsupported', written: false }], 'unsupported', 1],
-    ['of a broker that is away: not again', [unreachable], 'unanswered', 1],
-    ['cut off by the channel: again', [lost, configs(0)], 'answered', 2],
-    ['busy: again', [configs(14), configs(0)], 'answered', 2],
+    ['of a broker that is away: not again', [unreachable], 'no-response', 1],
+    ['cut off by the channel: again', [lost, configs(0)], 'responded', 2],
+    ['busy: again', [configs(14), configs(0)], 'responded', 2],
   ])('%s', async (_, steps, kind, sendings) => {
     const { runtime, connection, survey, deadline } = setUp()
     connection.next('DescribeBrokerConfigs', ...steps)
@@ -590,10 +590,10 @@ describe('questions', () => {
     const { runtime, connection, survey } = setUp()
     connection.next('DescribeBrokerConfigs', 'silent')
     const expiresAt = runtime.monotonicNow() + 100
-    const deadline = { expiresAt, answersUntil: Number.POSITIVE_INFINITY }
+    const deadline = { expiresAt, responsesUntil: Number.POSITIVE_INFINITY }
     const asked = watched(survey.brokerSettings(otherNode, deadline))
     await runtime.advance(100)
-    expect(asked.now().value).toMatchObject({ kind: 'unanswered' })
+    expect(asked.now().value).toMatchObject({ kind: 'no-response' })
     expect(connection.resets).toEqual([])
     await runtime.advance(requestTimeoutMs)
     expect(connection.resets).toEqual([{ node: otherNode.id, channel: 'work' }])
@@ -612,9 +612,9 @@ describe('questions', () => {
   })
 
   test.each<[string, number, Asked<boolean>]>([
-    ['refused for its producer id', 49, { kind: 'answered', value: true }],
-    ['fenced', 90, { kind: 'answered', value: true }],
-    ['not allowed', 53, { kind: 'answered', value: false }],
+    ['refused for its producer id', 49, { kind: 'responded', value: true }],
+    ['fenced', 90, { kind: 'responded', value: true }],
+    ['not allowed', 53, { kind: 'responded', value: false }],
   ])('a write that nobody can have begun, %s', async (_, errorCode, expected) => {
     const { runtime, connection, survey, deadline } = setUp()
     connection.next('EndTxn', { errorCode })
@@ -722,7 +722,7 @@ describe('questions', () => {
     ],
   ])('a reading %s', async (_, steps, count, expected) => {
     const { runtime, connection, cluster } = setUp()
-    const soon = { expiresAt: runtime.monotonicNow() + 900, answersUntil: Number.POSITIVE_INFINITY }
+    const soon = { expiresAt: runtime.monotonicNow() + 900, responsesUntil: Number.POSITIVE_INFINITY }
     connection.next('ListOffsets', offsets(0n), offsets(3n)).next('Fetch', ...steps)
     const taken: SettledRecord[] = []
     const place = { topic: 't', partition: 0 }

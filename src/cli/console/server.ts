@@ -11,7 +11,6 @@ import { coordinationError, thrownMessage } from '../../base/errors.js'
 import { linkedSignal, whenAborted } from '../../base/linked-signal.js'
 import { type Runtime, systemRuntime, waitAtMost } from '../../base/runtime.js'
 import type { ReadableRuns } from '../readable-runs.js'
-import { answerTo } from './answers.js'
 import { EventStreams } from './event-streams.js'
 import { type DurableFleets, type FleetOf, FleetRegistry } from './fleet-registry.js'
 import { cachedHistories } from './histories.js'
@@ -21,6 +20,7 @@ import { pageFiles } from './page-files.js'
 import { recentTerms } from './recent-terms.js'
 import { roleJson } from './role-json.js'
 import { RoleRegistry } from './role-registry.js'
+import { respondTo } from './routes.js'
 import { type TermLog, termsByRole } from './term-log.js'
 
 export interface ConsoleOptions {
@@ -85,7 +85,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
   )
   const recent = recentTerms(registry, options.termLog ?? termsByRole(client), runtime, signal)
   const countTerms = () => recent.refresh(registry.statuses().filter((status) => !fleets.placeOf(status)))
-  const answer = answerTo({
+  const respond = respondTo({
     client,
     allowedHosts: [host, ...allowedHosts].flatMap((name) => hostName(name) ?? []),
     registry,
@@ -100,7 +100,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     files: pageFiles(),
     startedAt: runtime.wallNow(),
   })
-  const server = createServer((request, response) => void answered(answer(request, response), response))
+  const server = createServer((request, response) => void responded(respond(request, response), response))
   server.maxConnections = maxConnections
   const listening = await listen(server, host, port).catch((error: unknown) => {
     unlink()
@@ -133,9 +133,9 @@ const closeGraceMs = 500
 const maxConnections = 200
 
 /** Turns an exception into an answer with status 500, so that it does not end the console. */
-async function answered(answer: Promise<void>, response: ServerResponse<IncomingMessage>): Promise<void> {
+async function responded(reply: Promise<void>, response: ServerResponse<IncomingMessage>): Promise<void> {
   try {
-    await answer
+    await reply
   } catch {
     if (!response.headersSent) response.writeHead(500)
     response.end()

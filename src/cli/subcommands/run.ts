@@ -79,7 +79,7 @@ export async function run(role: string, words: readonly string[], flags: RunFlag
         roles: [role],
         signal: endRequested,
         crashed,
-        answerWithinMs: flags.waitMs ?? (isService ? Number.POSITIVE_INFINITY : undefined),
+        responseWithinMs: flags.waitMs ?? (isService ? Number.POSITIVE_INFINITY : undefined),
         closeTimeoutMs: (client) => {
           if (!endRequested.aborted) return policy.leaseMs
           return isSilent(client, role) ? closeInSilenceMs : closeAfterSignalMs

@@ -13,7 +13,7 @@ import type { ApiRequest, ApiResponse, CommittedPartition, Node } from '../../ka
 import { waitingForStorage } from '../../kafka/requests/at-leader.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
 import { dispositionOf } from '../../kafka/requests/error-table.js'
-import { checkAnswer } from '../../kafka/requests/failures.js'
+import { checkResponse } from '../../kafka/requests/failures.js'
 import { isDisplaced, needsLandmark, unseenAfterMs } from '../../kafka/requests/log-landmark.js'
 import { topicIdOf } from '../../kafka/requests/source.js'
 import type { FetchBuffer } from './fetch-buffer.js'
@@ -23,12 +23,12 @@ import type { ReadBudget } from './read-budget.js'
 /**
  * `isIdle`: the answer has no batch up to and including this partition, so its emptiness is not due to the size limits.
  */
-type OnPartitionAnswer = (partition: CommittedPartition, isIdle: boolean) => void
+type OnPartitionResponse = (partition: CommittedPartition, isIdle: boolean) => void
 
 interface Polled {
   readonly buffer: FetchBuffer
   readonly leaderEpoch: number
-  readonly answered: OnPartitionAnswer
+  readonly responded: OnPartitionResponse
   readonly refusal: Deferred<CommittedPartition>
   /**
    * Monotonic ms up to which the topic is known to be the one that the buffer reads. A Fetch names topics by name, so
@@ -80,12 +80,12 @@ export class BrokerPoll {
    *
    * @throws the abort reason of `buffer.source.signal`; the error of a failed request.
    */
-  async fill(buffer: FetchBuffer, leaderEpoch: number, answered: OnPartitionAnswer): Promise<CommittedPartition> {
+  async fill(buffer: FetchBuffer, leaderEpoch: number, responded: OnPartitionResponse): Promise<CommittedPartition> {
     const { metadata, runtime } = this.#cluster
     const seenAt = metadata.latestLookup(buffer.source.topic)?.askedAt ?? Number.NEGATIVE_INFINITY
     const refusal = deferred<CommittedPartition>()
     const unknown = { isAfterBreak: true, isDeclined: false, idleAt: undefined }
-    const polled = { buffer, leaderEpoch, answered, seenAt, refusal, ...unknown }
+    const polled = { buffer, leaderEpoch, responded, seenAt, refusal, ...unknown }
     this.#polled.add(polled)
     this.#changedAt = runtime.monotonicNow()
     buffer.onRoom = () => this.#wake(false)
@@ -161,26 +161,26 @@ export class BrokerPoll {
       const { errorCode, topics } = await connection.request(this.#node, channel, request, { expiresAt })
       this.#inFlight = undefined
       inFlight.isCancelled = false
-      checkAnswer('Fetch', errorCode, { operation: 'Read', resource: `broker ${this.#node.id}` })
-      const answeredAt = runtime.monotonicNow()
-      await this.#refreshTopicIds(wanted.values(), answeredAt)
+      checkResponse('Fetch', errorCode, { operation: 'Read', resource: `broker ${this.#node.id}` })
+      const respondedAt = runtime.monotonicNow()
+      await this.#refreshTopicIds(wanted.values(), respondedAt)
       await this.#checkLandmarks(wanted, topics)
       // An empty answer that is no timeout of a remote read would come again at once, so the next Fetch must wait.
-      const isDeclined = (isLongPoll || answeredAt - now < remoteReadMs) && topics.every(hasNothing)
+      const isDeclined = (isLongPoll || respondedAt - now < remoteReadMs) && topics.every(hasNothing)
       let firstBehind: Polled | undefined
       // Busy buffers move to the end of the request, so they cannot keep a quiet one from ever being idle.
       let isIdle = true
       for (const { topic, partitions } of topics) {
-        for (const answer of partitions) {
-          isIdle &&= answer.batches.length === 0
-          const polled = wanted.get(keyOf(topic, answer.partition))
+        for (const response of partitions) {
+          isIdle &&= response.batches.length === 0
+          const polled = wanted.get(keyOf(topic, response.partition))
           if (polled === undefined || !this.#polled.has(polled)) continue
-          polled.seenAt = answeredAt
-          this.#deliver(polled, answer, isIdle)
-          const isBehind = polled.buffer.fetchFrom.offset < answer.lastStableOffset
-          const staysDeclined = polled.isDeclined && answer.batches.length === 0
+          polled.seenAt = respondedAt
+          this.#deliver(polled, response, isIdle)
+          const isBehind = polled.buffer.fetchFrom.offset < response.lastStableOffset
+          const staysDeclined = polled.isDeclined && response.batches.length === 0
           polled.isDeclined = isBehind && (isDeclined || staysDeclined)
-          polled.idleAt = isBehind && !polled.isDeclined ? undefined : answeredAt
+          polled.idleAt = isBehind && !polled.isDeclined ? undefined : respondedAt
           if (isBehind && isIdle) firstBehind ??= polled
         }
       }
@@ -208,39 +208,39 @@ export class BrokerPoll {
   async #checkLandmarks(wanted: Selection['wanted'], topics: ApiResponse<'FetchCommitted'>['topics']): Promise<void> {
     const checks: Promise<void>[] = []
     for (const { topic, partitions } of topics) {
-      for (const answer of partitions) {
-        const polled = answer.batches.length === 0 ? undefined : wanted.get(keyOf(topic, answer.partition))
+      for (const response of partitions) {
+        const polled = response.batches.length === 0 ? undefined : wanted.get(keyOf(topic, response.partition))
         if (polled?.isAfterBreak !== true) continue
         polled.isAfterBreak = false
         const { topicId, leaderEpoch } = polled.buffer.fetchFrom
-        if (needsLandmark(topicId, leaderEpoch, answer)) checks.push(this.#checkLandmark(polled, answer))
+        if (needsLandmark(topicId, leaderEpoch, response)) checks.push(this.#checkLandmark(polled, response))
       }
     }
     await Promise.all(checks)
   }
 
-  async #checkLandmark(polled: Polled, answer: CommittedPartition): Promise<void> {
+  async #checkLandmark(polled: Polled, response: CommittedPartition): Promise<void> {
     const { source, fetchFrom } = polled.buffer
     if (fetchFrom.landmark === undefined) return
     try {
       if (!(await isDisplaced(this.#cluster, source, fetchFrom.landmark, this.#cluster.deadline(1)))) return
-      if (this.#polled.delete(polled)) polled.refusal.resolve(answer)
+      if (this.#polled.delete(polled)) polled.refusal.resolve(response)
     } catch (error) {
       if (this.#polled.delete(polled)) polled.refusal.reject(error)
     }
   }
 
-  #deliver(polled: Polled, answer: CommittedPartition, isIdle: boolean): void {
+  #deliver(polled: Polled, response: CommittedPartition, isIdle: boolean): void {
     const { buffer } = polled
     const isNewTopic = isOtherTopic(buffer.fetchFrom.topicId, topicIdOf(this.#cluster, buffer.source.topic))
-    if (isNewTopic || dispositionOf('Fetch', answer.errorCode) !== 'ok' || answer.divergingEpoch !== undefined) {
+    if (isNewTopic || dispositionOf('Fetch', response.errorCode) !== 'ok' || response.divergingEpoch !== undefined) {
       this.#polled.delete(polled)
-      polled.refusal.resolve(answer)
+      polled.refusal.resolve(response)
       return
     }
-    buffer.add(answer)
-    polled.answered(answer, isIdle)
-    if (answer.batches.length > 0) this.#moveToEnd(polled)
+    buffer.add(response)
+    polled.responded(response, isIdle)
+    if (response.batches.length > 0) this.#moveToEnd(polled)
     if (buffer.isFull) this.#changedAt = this.#cluster.runtime.monotonicNow()
   }
 

@@ -6,7 +6,7 @@ import type { CommittedPartition, Node } from '../../kafka/requests/api-table.js
 import { localStartAt, nextBatchAt, readingOf } from '../../kafka/requests/at-leader.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
 import { dispositionOf } from '../../kafka/requests/error-table.js'
-import { checkAnswer, checkRetriable } from '../../kafka/requests/failures.js'
+import { checkResponse, checkRetriable } from '../../kafka/requests/failures.js'
 import { isDisplaced } from '../../kafka/requests/log-landmark.js'
 import { backoffMs } from '../../kafka/requests/retry.js'
 import {
@@ -65,18 +65,18 @@ export class Fetcher {
       // A full buffer gets no answer that would clear an earlier report.
       if (buffer.isFull) source.noteStall(undefined)
       try {
-        refusal = await this.#pollAt(node).fill(buffer, leaderEpoch, (answer, isIdle) => {
+        refusal = await this.#pollAt(node).fill(buffer, leaderEpoch, (response, isIdle) => {
           attempt = 0
-          const lacksRecords = answer.batches.length === 0 && buffer.fetchFrom.offset < answer.lastStableOffset
-          if (buffer.isFull || !lacksRecords) source.noteStall(this.#openTransactionIn(answer, buffer))
+          const lacksRecords = response.batches.length === 0 && buffer.fetchFrom.offset < response.lastStableOffset
+          if (buffer.isFull || !lacksRecords) source.noteStall(this.#openTransactionIn(response, buffer))
           // An answer that other partitions have filled neither begins a stall nor ends one.
           else if (isIdle) {
             source.noteStall(withheld(source))
-            void this.#stepOverGap(buffer, answer)
+            void this.#stepOverGap(buffer, response)
           }
         })
         const isOutOfRange = dispositionOf('Fetch', refusal.errorCode) === 're-read'
-        if (!isOutOfRange) checkAnswer('Fetch', refusal.errorCode, readingOf(source))
+        if (!isOutOfRange) checkResponse('Fetch', refusal.errorCode, readingOf(source))
       } catch (error) {
         checkRetriable(error, readingOf(source))
         refusal = undefined

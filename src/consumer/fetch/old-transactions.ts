@@ -46,9 +46,9 @@ export class OldTransactions {
     })
     const oldMs = stallMs / 2
     const deadline = this.#cluster.deadline(1)
-    const brokers = answersIn([await survey.metadata([], deadline)]).flatMap((answer) => answer.brokers)
+    const brokers = responsesIn([await survey.metadata([], deadline)]).flatMap((response) => response.brokers)
     const ids = await Promise.all(brokers.map((node) => survey.unfinishedTransactions(node, oldMs, deadline)))
-    const described = answersIn((await survey.transactions(answersIn(ids).flat(), deadline)).values())
+    const described = responsesIn((await survey.transactions(responsesIn(ids).flat(), deadline)).values())
     const begunBy = wallNow(this.#cluster.runtime) - BigInt(oldMs)
     // The clock of this process may differ from a broker's, so it judges only where the brokers cannot.
     const filters = await Promise.all(brokers.map((node) => survey.filtersByAge(node, deadline)))
@@ -57,6 +57,6 @@ export class OldTransactions {
   }
 }
 
-function answersIn<T>(asked: Iterable<Asked<T>>): readonly T[] {
-  return [...asked].flatMap((one) => (one.kind === 'answered' ? [one.value] : []))
+function responsesIn<T>(asked: Iterable<Asked<T>>): readonly T[] {
+  return [...asked].flatMap((one) => (one.kind === 'responded' ? [one.value] : []))
 }

@@ -310,7 +310,7 @@ export class Caller {
     }
     const isMember = this.#endpoint.ownerOf(this.#fleet) !== undefined
     const step = stepAfter(call.state, ended, {
-      probe: call.deadline !== expired ? undefined : this.#brokerAheadMs === undefined ? 'unanswered' : 'answered',
+      probe: call.deadline !== expired ? undefined : this.#brokerAheadMs === undefined ? 'no-response' : 'responded',
       hasOwnId: call.id !== undefined && !call.isRead,
       isDefined: isDefinedIn(this.#behaviour, call.method ?? ''),
       hasOutlivedFleet: this.#client.isShuttingDown() && isMember && !router.hasMembers,

@@ -25,7 +25,7 @@ type Ended = Exclude<CallOutcome, { readonly outcome: 'returned' }>
 
 export interface CallFacts {
   /** Set if the attempt could only ask for the brokers' time: whether the caller knows that time now. */
-  readonly probe: 'answered' | 'unanswered' | undefined
+  readonly probe: 'responded' | 'no-response' | undefined
   /** The call is no read, and has an id of its caller or a derived one. */
   readonly hasOwnId: boolean
   /** This process's definition has the method. */
@@ -49,7 +49,7 @@ export function stepAfter(before: CallState, ended: Ended, facts: CallFacts): St
   const state = ended.hasCalled === true ? { ...before, hasCalled: true } : before
   const isSettled = ended.isSettled === true
   if (ended.outcome === 'failed') return stepAfterFailure(state, ended.error, isSettled, facts)
-  if (facts.probe === 'answered') return { next: 'repeat', state }
+  if (facts.probe === 'responded') return { next: 'repeat', state }
   const isInDoubt = !isSettled && (state.isInDoubt || (ended.outcome === 'unknown' && facts.probe === undefined))
   const lostOwners = state.lostOwners + (ended.hasBlocked === true ? 1 : 0)
   const next = facts.hasOutlivedFleet ? 'stop' : 'retry'

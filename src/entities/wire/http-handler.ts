@@ -27,7 +27,7 @@ export function callHandler(
   let unverifiedBytes = 0
   const refusals = new Map<string, number>()
 
-  function answer(response: ServerResponse, given: WireResponse): void {
+  function reply(response: ServerResponse, given: WireResponse): void {
     write(response, given)
     const { refusal: reason, body } = given
     if (reason === undefined) return
@@ -44,7 +44,7 @@ export function callHandler(
       deadlines.delete(wait)
       request.off('data', take).off('end', end).off('close', stop)
       for (const { length } of chunks.splice(0)) unverifiedBytes -= length
-      if (refusal !== undefined) answer(response, refusal)
+      if (refusal !== undefined) reply(response, refusal)
     }
     const take = (chunk: Buffer): void => {
       chunks.push(chunk)
@@ -68,7 +68,7 @@ export function callHandler(
       }
       response.on('close', () => connection.cancel?.())
       void respond({ path, signature, body }, connection).then((rest) =>
-        isStreaming && !response.writableEnded ? response.end(rest.body) : answer(response, rest),
+        isStreaming && !response.writableEnded ? response.end(rest.body) : reply(response, rest),
       )
     }
     const wait = {
@@ -87,7 +87,7 @@ export function callHandler(
     }
     const refusal = refusalOfHead(request)
     if (refusal === undefined) read(request, response, url, String(request.headers[signatureHeader]))
-    else answer(response, refusal)
+    else reply(response, refusal)
     return true
   }
 }

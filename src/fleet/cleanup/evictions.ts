@@ -287,7 +287,7 @@ export class Evictions {
 export async function checkPermissions(services: Services, fleet: FleetName, deadline: Deadline): Promise<void> {
   const asked = await new Survey(services.cluster).mayWriteUnder(`${fleet}/`, deadline)
   // A client with no permission at all on the id gets `forbidden`. One that lacks only WRITE gets the answer false.
-  const isRefused = asked.kind === 'forbidden' || (asked.kind === 'answered' && !asked.value)
+  const isRefused = asked.kind === 'forbidden' || (asked.kind === 'responded' && !asked.value)
   if (!isRefused) return
   const resource = `all transactional ids that begin with '${fleet}/'`
   const message = `Write on ${resource}: the broker refused it, and members need it to take over from dead ones; grant WRITE on TransactionalId '${fleet}/' with the pattern type PREFIXED, or with ZooKeeper on '${fleet}'`

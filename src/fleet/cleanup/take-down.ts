@@ -1,5 +1,5 @@
 /** Fences a dead member, and then deletes its lease, its registration and its rows in one transaction. */
-import { type CoordinationLog, mintUntilAnswered, type Services, untilVacant, vacate } from '../../client/internals.js'
+import { type CoordinationLog, mintUntilResponse, type Services, untilVacant, vacate } from '../../client/internals.js'
 import { memberRole } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
@@ -27,7 +27,7 @@ export async function takeDown(
   // If the peer has renewed or rejoined, fencing it would hit a live member.
   await Promise.all([coordination.readToEnd(role, mintBy), log.readToEnd(mintBy)])
   if (!isDead()) return false
-  const pair = await mintUntilAnswered(services, role, mintBy)
+  const pair = await mintUntilResponse(services, role, mintBy)
   // Another process bumped the peer's epoch meanwhile: either another evicting member, or the peer, which is alive.
   if (pair === undefined) return false
   const deadline = untilVacant(services)

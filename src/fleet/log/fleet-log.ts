@@ -75,18 +75,18 @@ export class FleetLog extends TableView<FleetFold, FleetKey> {
   /** The age of the view in ms if an answer of Kafka is overdue, to a long poll or to `readToEnd`. Otherwise 0. */
   get staleMs(): number {
     const now = this.#runtime.monotonicNow()
-    const heardAt = this.#tailer.lastAnswerAt(this.partition) ?? now
-    const dueAt = Math.min(heardAt + longPollMs, this.#unansweredSince ?? now)
+    const heardAt = this.#tailer.lastResponseAt(this.partition) ?? now
+    const dueAt = Math.min(heardAt + longPollMs, this.#silentSince ?? now)
     return now - dueAt > lateMs ? now - heardAt : 0
   }
 
-  get #unansweredSince(): number | undefined {
-    const heardAt = this.#tailer.lastAnswerAt(this.partition) ?? Number.NEGATIVE_INFINITY
+  get #silentSince(): number | undefined {
+    const heardAt = this.#tailer.lastResponseAt(this.partition) ?? Number.NEGATIVE_INFINITY
     return this.#askedAt !== undefined && this.#askedAt >= heardAt ? this.#askedAt : undefined
   }
 
   override async readToEnd(deadline: Deadline): Promise<EndReached> {
-    this.#askedAt = this.#unansweredSince ?? this.#runtime.monotonicNow()
+    this.#askedAt = this.#silentSince ?? this.#runtime.monotonicNow()
     const reached = await super.readToEnd(deadline)
     this.#askedAt = undefined
     return reached

@@ -13,6 +13,6 @@ export async function durableFleets(
   const names = await ask(options, 'The list of topics', (deadline) =>
     new Survey(services.cluster).topicNames(deadline),
   )
-  if (names.kind !== 'answered') return undefined
+  if (names.kind !== 'responded') return undefined
   return names.value.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length))
 }

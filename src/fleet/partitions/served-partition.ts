@@ -106,7 +106,7 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
   get problem(): string | undefined {
     const { membership, runtime, store } = this.#options
     const since = this.#servedSince
-    const silentMs = runtime.monotonicNow() - Math.max(since, store.lastAnswerAt(this.#number) ?? since)
+    const silentMs = runtime.monotonicNow() - Math.max(since, store.lastResponseAt(this.#number) ?? since)
     // An idle partition responds only once in a long poll, and a poll begins anew when a partition is added to it.
     if (!this.#isOpen || silentMs <= Math.max((2 * membership.leaseMs) / 3, 2 * longPollMs)) return undefined
     return `No Fetch of ${store.topic}-${this.#number} has succeeded for ${Math.round(silentMs)} ms, so this member sees no new messages there, and loads of state may fail; check the partition's leader and the network to it, or drain this member`

@@ -18,7 +18,7 @@ export class CallHealth {
   // Each kind of call has its own record. A request that the router has delivered may still end with 502.
   readonly #opens: FailingCalls
   readonly #deliveries: FailingCalls
-  readonly #answers: FailingCalls
+  readonly #responses: FailingCalls
   readonly #methods: FailingCalls
   /** The calls that have got no permit since an owner last ended a call. In monotonic ms. */
   #refusals: { readonly since: number; readonly lastAt: number; readonly why: string } | undefined
@@ -27,12 +27,12 @@ export class CallHealth {
     this.#runtime = runtime
     this.#opens = new FailingCalls(runtime, settings.policy.leaseMs)
     this.#deliveries = new FailingCalls(runtime, settings.policy.leaseMs)
-    this.#answers = new FailingCalls(runtime, settings.policy.leaseMs)
+    this.#responses = new FailingCalls(runtime, settings.policy.leaseMs)
     this.#methods = new FailingCalls(runtime, settings.policy.leaseMs, 1)
   }
 
   get problem(): string | undefined {
-    const failures = this.#opens.problem ?? this.#deliveries.problem ?? this.#answers.problem ?? this.#methods.problem
+    const failures = this.#opens.problem ?? this.#deliveries.problem ?? this.#responses.problem ?? this.#methods.problem
     return failures ?? this.#refusalProblem
   }
 
@@ -103,14 +103,14 @@ export class CallHealth {
 
   async forward(entity: string, response: ServerResponse, forward: () => Promise<boolean>): Promise<boolean> {
     const beganAt = this.#runtime.monotonicNow()
-    const isAnswered = await forward()
+    const hasResponse = await forward()
     const subject = (): string => requestsFor(entity)
-    if (isAnswered && hasBrokenOff(response)) {
-      this.#answers.failed(subject(), 'the connection to the owner broke off', beganAt)
-    } else if (isAnswered && !response.headersSent) {
-      this.#answers.failed(subject(), 'the owner had not answered when the caller gave up', beganAt)
-    } else this.#answers.succeeded(subject)
-    return isAnswered
+    if (hasResponse && hasBrokenOff(response)) {
+      this.#responses.failed(subject(), 'the connection to the owner broke off', beganAt)
+    } else if (hasResponse && !response.headersSent) {
+      this.#responses.failed(subject(), 'the owner had not answered when the caller gave up', beganAt)
+    } else this.#responses.succeeded(subject)
+    return hasResponse
   }
 }
 

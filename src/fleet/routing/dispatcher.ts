@@ -58,9 +58,9 @@ export class WatchingDispatcher implements Dispatcher {
   }
 
   /** The answer with the status that the owner gave. */
-  restored(answer: Response): Response {
-    if (!this.#isDisguised) return answer
-    const { body, statusText, headers, url, redirected } = answer
+  restored(upstream: Response): Response {
+    if (!this.#isDisguised) return upstream
+    const { body, statusText, headers, url, redirected } = upstream
     const original = new Response(body, { status: misdirected, statusText, headers })
     return Object.defineProperties(original, { url: { value: url }, redirected: { value: redirected } })
   }

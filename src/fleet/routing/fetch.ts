@@ -44,10 +44,10 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
   const dispatcher = new WatchingDispatcher(init.dispatcher)
   try {
     const request = Object.assign({ ...init, headers, redirect, signal }, dispatcher.isUsable ? { dispatcher } : {})
-    const answer = dispatcher.restored(await fetch(origin + path, request))
-    if (answer.body === null) unlink()
-    else bodies.register(answer.body, unlink)
-    return answer
+    const upstream = dispatcher.restored(await fetch(origin + path, request))
+    if (upstream.body === null) unlink()
+    else bodies.register(upstream.body, unlink)
+    return upstream
   } catch (error) {
     unlink()
     noteUnknownEffect(init.signal)

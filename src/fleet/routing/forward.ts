@@ -40,7 +40,7 @@ export interface Forwarding extends Outgoing {
   keep(hold: Hold): void
 }
 
-type ForwardOutcome = 'let-in' | 'answered'
+type ForwardOutcome = 'let-in' | 'responded'
 
 /** If opening the entity fails with one of these codes, `forward` routes again or replies 503. Others are rethrown. */
 const passingCodes = new Set([
@@ -96,10 +96,10 @@ export async function route(
       there: async (hop) => {
         if (mayRedirect) redirectTo(hop, url, exchange)
         else if (given === undefined) checkForChanges(forwarder, exchange)
-        return isOver(exchange) || (await relay(exchange, hop, passage)) ? 'answered' : undefined
+        return isOver(exchange) || (await relay(exchange, hop, passage)) ? 'responded' : undefined
       },
     })
-    if (delivery.kind === 'delivered') return delivery.result === 'answered'
+    if (delivery.kind === 'delivered') return delivery.result === 'responded'
     replyUnserved(exchange, delivery.why)
   } catch (error) {
     if (!isCoordinationError(error, 'CLOSED')) throw error
@@ -119,7 +119,7 @@ async function letIn(
     if (hold === undefined) return undefined
     if (isOver(exchange)) {
       await hold.close()
-      return 'answered'
+      return 'responded'
     }
     passage.keep(hold)
     return 'let-in'

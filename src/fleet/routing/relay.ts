@@ -7,14 +7,14 @@
 import type { ClientRequest, IncomingMessage, OutgoingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { whenAborted } from '../../base/linked-signal.js'
-import { writeAnswerHead } from './answer-head.js'
 import { requestTo } from './connections.js'
 import { closingOf, type HttpExchange, isOver, replyBroken, sentUrl, whenOver } from './exchange.js'
 import { type Changes, hasBody, type ParsedBody, pairsOf, requestHeaders } from './headers.js'
+import { writeResponseHead } from './response-head.js'
 import type { Hop } from './router.js'
 
 /** Takes over the connection to an owner that has answered 101. `head` is what the owner sent after its headers. */
-export type Switch = (answer: IncomingMessage, owner: Socket, head: Buffer, hop: Hop) => void
+export type Switch = (upstream: IncomingMessage, owner: Socket, head: Buffer, hop: Hop) => void
 
 export interface Outgoing extends Changes {
   /** Set if the request is an upgrade. */
@@ -26,8 +26,8 @@ export function relay(exchange: HttpExchange, hop: Hop, outgoing: Outgoing): Pro
   const { request, response } = exchange
   const { body, onSwitch } = outgoing
   return new Promise((resolve) => {
-    let phase: 'connecting' | 'sent' | 'answered' = 'connecting'
-    let answer: IncomingMessage | undefined
+    let phase: 'connecting' | 'sent' | 'responded' = 'connecting'
+    let upstreamResponse: IncomingMessage | undefined
     const options = { method: request.method, path: sentUrl(request), headers: requestHeaders(request, outgoing, hop) }
     const upstream = requestTo(hop.url, options, () => {
       phase = 'sent'
@@ -43,17 +43,18 @@ export function relay(exchange: HttpExchange, hop: Hop, outgoing: Outgoing): Pro
     upstream.on('timeout', () => phase === 'connecting' && upstream.destroy(new Error('connecting timed out')))
     upstream.on('continue', () => passContinue(response))
     upstream.on('response', (incoming) => {
-      phase = 'answered'
-      answer = incoming
+      phase = 'responded'
+      upstreamResponse = incoming
       // Node would close the connection after an answer to HEAD without a length, as if its body ended only then.
-      if (request.method === 'HEAD' && answer.headers.connection === 'keep-alive') upstream.shouldKeepAlive = true
+      if (request.method === 'HEAD' && upstreamResponse.headers.connection === 'keep-alive')
+        upstream.shouldKeepAlive = true
       // After an upgrade, even a refused one, the owner's server reads no further request from the connection.
       if (onSwitch !== undefined) upstream.shouldKeepAlive = false
-      passBack(answer, exchange)
+      passBack(upstreamResponse, exchange)
     })
     if (onSwitch !== undefined) {
       upstream.on('upgrade', (incoming, socket, head) => {
-        phase = 'answered'
+        phase = 'responded'
         onSwitch(incoming, socket, head, hop)
         resolve(true)
       })
@@ -66,7 +67,7 @@ export function relay(exchange: HttpExchange, hop: Hop, outgoing: Outgoing): Pro
     })
     whenOver(exchange, () => {
       // An owner that has answered and keeps the connection may still be reading the body, as after a 202.
-      const mayRead = answer?.readableEnded && upstream.shouldKeepAlive && !upstream.destroyed
+      const mayRead = upstreamResponse?.readableEnded && upstream.shouldKeepAlive && !upstream.destroyed
       // A parsed body no longer depends on the caller, so its sending ends by itself.
       if (mayRead && body !== undefined) return resolve(true)
       if (mayRead && !request.readableEnded && !request.socket.destroyed) {
@@ -121,12 +122,12 @@ function passContinue(response: ServerResponse & { readonly _sent100?: boolean }
   if (!response._sent100 && !response.headersSent) response.writeContinue()
 }
 
-function passBack(answer: IncomingMessage, exchange: HttpExchange): void {
-  answer.on('error', () => replyBroken(exchange))
+function passBack(upstream: IncomingMessage, exchange: HttpExchange): void {
+  upstream.on('error', () => replyBroken(exchange))
   try {
-    writeAnswerHead(answer, exchange)
-    passHeadAndTrailers(answer, exchange.response)
-    answer.pipe(exchange.response)
+    writeResponseHead(upstream, exchange)
+    passHeadAndTrailers(upstream, exchange.response)
+    upstream.pipe(exchange.response)
   } catch {
     // `writeHead` throws if other code has already responded, or if the owner's status or headers are invalid.
     replyBroken(exchange)

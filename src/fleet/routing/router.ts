@@ -226,7 +226,7 @@ export class Router {
   // is not used as the goal, because a client can forge one that the log never reaches.
   async #catchUp(log: FleetLog, signal: AbortSignal | undefined): Promise<void> {
     const { runtime } = this.#client.services
-    const deadline = { expiresAt: runtime.monotonicNow() + catchUpMs, answersUntil: Number.POSITIVE_INFINITY }
+    const deadline = { expiresAt: runtime.monotonicNow() + catchUpMs, responsesUntil: Number.POSITIVE_INFINITY }
     await withSignal(
       withinTime(runtime, log.readToEnd(deadline), deadline).catch(() => undefined),
       signal,

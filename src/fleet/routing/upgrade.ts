@@ -8,7 +8,6 @@ import { Duplex } from 'node:stream'
 import { coordinationError } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
-import { writeAnswerHead } from './answer-head.js'
 import type { CallHealth } from './call-health.js'
 import { type HttpExchange, isOver, reply, replyBroken } from './exchange.js'
 import { checkEntity, type Forwarder, type Hold, route } from './forward.js'
@@ -16,6 +15,7 @@ import { type ForwardUpgradeOptions, upgradeSettingsOf } from './forward-options
 import { hasBody } from './headers.js'
 import { decline, isDeclinable, type ServerSocket } from './offers.js'
 import type { Switch } from './relay.js'
+import { writeResponseHead } from './response-head.js'
 
 /** The arguments of a server's `upgrade` event. */
 export interface Upgrade {
@@ -56,9 +56,9 @@ export async function forwardUpgrade(
   }
   const server = socket.server?.listening === true ? socket.server : undefined
   const { exchange, release } = exchangeOn(request, socket)
-  const onSwitch: Switch = (answer, owner, ownersHead, hop) => {
+  const onSwitch: Switch = (upstream, owner, ownersHead, hop) => {
     owner.on('error', ignore)
-    if (!passSwitch(answer, exchange)) return void owner.destroy()
+    if (!passSwitch(upstream, exchange)) return void owner.destroy()
     release()
     // The caller's early bytes go out only now. An owner that refuses would have read them as a further request.
     if (head.length > 0) owner.write(head)
@@ -114,13 +114,13 @@ function exchangeOn(request: IncomingMessage, socket: Socket): { exchange: HttpE
 }
 
 /** Sends the owner's 101 to the caller. False if the caller has gone or got 502. */
-function passSwitch(answer: IncomingMessage, exchange: HttpExchange): boolean {
+function passSwitch(upstream: IncomingMessage, exchange: HttpExchange): boolean {
   if (isOver(exchange)) return false
   const { response } = exchange
   try {
     response.sendDate = false
-    response.setHeader('Upgrade', answer.headers.upgrade ?? '').setHeader('Connection', 'Upgrade')
-    writeAnswerHead(answer, exchange)
+    response.setHeader('Upgrade', upstream.headers.upgrade ?? '').setHeader('Connection', 'Upgrade')
+    writeResponseHead(upstream, exchange)
     response.end()
     return true
   } catch {

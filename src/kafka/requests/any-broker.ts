@@ -17,11 +17,11 @@ const slowForMs = 10_000
 const responsesWithDial = 6
 
 /** The fastest answer to the last question of each connection, if even that one was slow. */
-const slowAnswers = new WeakMap<ClusterConnection, { readonly tookMs: number; readonly at: number }>()
+const slowResponses = new WeakMap<ClusterConnection, { readonly tookMs: number; readonly at: number }>()
 
 /** While all brokers are slow, a repetition only costs a new connection and delays the questions behind it. */
 function delayOf(connection: ClusterConnection, now: number, expiresAt: number): number {
-  const slow = slowAnswers.get(connection)
+  const slow = slowResponses.get(connection)
   const tookMs = slow === undefined || now - slow.at >= slowForMs ? 0 : slow.tookMs
   const wantedMs = Math.max(2 * tookMs, responsesWithDial * (connection.responseMs?.() ?? 0))
   // The broker may have frozen since, so a healthy one must still have time to answer.
@@ -29,9 +29,9 @@ function delayOf(connection: ClusterConnection, now: number, expiresAt: number):
 }
 
 /** A slow answer of the only broker that was asked says nothing about the others. */
-function noteAnswer(connection: ClusterConnection, tookMs: number, at: number, asked: number): void {
-  if (tookMs <= firstDelayMs) slowAnswers.delete(connection)
-  else if (asked > 1) slowAnswers.set(connection, { tookMs, at })
+function noteResponse(connection: ClusterConnection, tookMs: number, at: number, asked: number): void {
+  if (tookMs <= firstDelayMs) slowResponses.delete(connection)
+  else if (asked > 1) slowResponses.set(connection, { tookMs, at })
 }
 
 /**
@@ -47,7 +47,7 @@ export function askAnyBroker<A extends ApiName>(
   return new Promise((resolve, reject) => {
     let asked = 0
     let inFlight = 0
-    let isAnswered = false
+    let hasResponse = false
     let delayMs = delayOf(connection, runtime.monotonicNow(), options.expiresAt)
     let timer: Timer | undefined
     const ask = (): void => {
@@ -57,8 +57,8 @@ export function askAnyBroker<A extends ApiName>(
       connection.request<A>('seed', 'work', request, options).then(
         (response) => {
           const now = runtime.monotonicNow()
-          if (!isAnswered) noteAnswer(connection, now - askedAt, now, asked)
-          isAnswered = true
+          if (!hasResponse) noteResponse(connection, now - askedAt, now, asked)
+          hasResponse = true
           timer?.cancel()
           resolve(response)
         },

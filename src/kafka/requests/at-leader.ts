@@ -10,7 +10,7 @@ import type { Cluster } from './cluster.js'
 import { RequestFailure, type RequestOptions } from './connection.js'
 import { type Deadline, requestDeadline, withinTime } from './deadline.js'
 import { type Attempted, dispositionOf } from './error-table.js'
-import { checkAnswer, checkRetriable, OperatingFailure } from './failures.js'
+import { checkResponse, checkRetriable, OperatingFailure } from './failures.js'
 import type { PartitionLeader } from './metadata.js'
 import type { FetchedBatch } from './record-types.js'
 import { retry, retryRequest } from './retry.js'
@@ -50,8 +50,8 @@ export function listOffset(
 ): Promise<bigint> {
   const { topic, partition } = place
   return atLeader(cluster, place, deadline, async ({ node, leaderEpoch: currentLeaderEpoch }, options) => {
-    const answer = await cluster.offsetRequests.ask(node, topic, { partition, currentLeaderEpoch, at }, options)
-    const found = answer.partitions.find((candidate) => candidate.partition === partition)
+    const response = await cluster.offsetRequests.ask(node, topic, { partition, currentLeaderEpoch, at }, options)
+    const found = response.partitions.find((candidate) => candidate.partition === partition)
     if (found !== undefined) checkCode(cluster, place, 'ListOffsets', found.errorCode)
     if (found === undefined || (found.offset < 0n && typeof at === 'string'))
       throw new OperatingFailure('the ListOffsets response has no offset')
@@ -131,12 +131,12 @@ async function localStartOf(
 ): Promise<bigint | undefined> {
   const { topic, partition } = place
   const partitions = [{ partition, currentLeaderEpoch, at: 'earliest-local' }] as const
-  const answer = await cluster.connection.request(node, 'work', { api: 'ListOffsets', topic, partitions }, options)
-  const found = answer.partitions.find((candidate) => candidate.partition === partition)
+  const response = await cluster.connection.request(node, 'work', { api: 'ListOffsets', topic, partitions }, options)
+  const found = response.partitions.find((candidate) => candidate.partition === partition)
   if (found === undefined) throw new OperatingFailure('the ListOffsets response has no offset')
   if (dispositionOf('ListOffsets', found.errorCode) === 'permanent') return undefined
   checkCode(cluster, place, 'ListOffsets', found.errorCode)
-  return answer.ignoresTiers === true || found.offset < 0n ? undefined : found.offset
+  return response.ignoresTiers === true || found.offset < 0n ? undefined : found.offset
 }
 
 async function fetchOnce(
@@ -151,9 +151,9 @@ async function fetchOnce(
   const partitions = [{ partition, currentLeaderEpoch, offset, lastFetchedEpoch: -1 }]
   const sizes = { ...waitingForStorage(remoteReadMs), maxBytes, partitionMaxBytes: maxBytes, skipsMarkers: true }
   const request = { api: 'Fetch', ...sizes, topic, partitions } as const
-  const answer = await cluster.connection.request(node, 'work', request, options)
-  checkCode(cluster, place, 'Fetch', answer.errorCode)
-  const found = answer.partitions.find((candidate) => candidate.partition === partition)
+  const response = await cluster.connection.request(node, 'work', request, options)
+  checkCode(cluster, place, 'Fetch', response.errorCode)
+  const found = response.partitions.find((candidate) => candidate.partition === partition)
   // A broker leaves the partitions out while this client is over its quota.
   if (found === undefined) throw new OperatingFailure('the Fetch response does not include the partition')
   return found
@@ -161,7 +161,7 @@ async function fetchOnce(
 
 export function checkCode({ metadata }: Cluster, place: TopicPartition, api: ApiName, errorCode: number): void {
   if (dispositionOf(api, errorCode) === 'find-again') metadata.forget(place.topic, place.partition)
-  checkAnswer(api, errorCode, readingOf(place))
+  checkResponse(api, errorCode, readingOf(place))
 }
 
 export async function atLeader<T>(

@@ -22,14 +22,14 @@ export interface CoordinatorKey {
 }
 
 /** A final answer, which the caller interprets, and what is known of earlier sendings of the same request. */
-export interface Answered<A extends ApiName> {
+export interface Responded<A extends ApiName> {
   readonly response: ApiResponse<A>
   readonly disposition: Disposition
   readonly errorCode: number
   /**
    * A sending of the request was written and never answered: a late copy of it may still arrive (I9, unknown outcome).
    */
-  readonly answerLost: boolean
+  readonly responseLost: boolean
   /**
    * An earlier sending may have been applied: its answer was lost, or was one (15, 16) that a coordinator may give
    * after an append.
@@ -45,7 +45,7 @@ export interface FoundCoordinators {
 
 /** A FindCoordinator that is in flight. */
 interface Search {
-  readonly answer: Promise<ApiResponse<'FindCoordinator'>>
+  readonly response: Promise<ApiResponse<'FindCoordinator'>>
   readonly deadline: number
 }
 
@@ -83,17 +83,17 @@ export class Coordinators {
     for (let attempt = 0; ; attempt++) {
       deadline.signal?.throwIfAborted()
       try {
-        const answer = await this.#askWhere(key, this.requestDeadline(deadline))
-        const disposition = dispositionOf('FindCoordinator', answer.errorCode)
+        const response = await this.#askWhere(key, this.requestDeadline(deadline))
+        const disposition = dispositionOf('FindCoordinator', response.errorCode)
         if (disposition === 'ok') {
-          this.#known.set(nameOf(key), answer.node)
-          return answer.node
+          this.#known.set(nameOf(key), response.node)
+          return response.node
         }
         this.noteError(key)
-        const refusal = refusalError('FindCoordinator', answer.errorCode, attempted)
+        const refusal = refusalError('FindCoordinator', response.errorCode, attempted)
         if (disposition === 'permanent') throw refusal
         this.#lastRefusal = { error: refusal, at: this.#runtime.monotonicNow() }
-        lastErrorCode = answer.errorCode
+        lastErrorCode = response.errorCode
       } catch (error) {
         if (!(error instanceof RequestFailure)) throw error
         this.noteError(key)
@@ -103,7 +103,7 @@ export class Coordinators {
       if (isPast(this.#runtime, deadline)) {
         throw new Unanswered(
           timeoutText(`Timed out finding the coordinator of ${key.keyType} '${key.key}'`, lastErrorCode, lastFailure),
-          { answerLost: false, mayBeApplied: false, lastErrorCode },
+          { responseLost: false, mayBeApplied: false, lastErrorCode },
           lastFailure,
         )
       }
@@ -165,16 +165,16 @@ export class Coordinators {
   }
 
   /** Shares a request that is in flight, if that settles in time. */
-  #askWhere({ keyType, key }: CoordinatorKey, expiresAt: number): Search['answer'] {
+  #askWhere({ keyType, key }: CoordinatorKey, expiresAt: number): Search['response'] {
     const name = nameOf({ keyType, key })
     const inFlight = this.#searches.get(name)
-    if (inFlight !== undefined && inFlight.deadline <= expiresAt) return inFlight.answer
+    if (inFlight !== undefined && inFlight.deadline <= expiresAt) return inFlight.response
     const request = { api: 'FindCoordinator', keyType, key } as const
-    const answer = askAnyBroker(this.#connection, this.#runtime, request, { expiresAt }).finally(() =>
+    const response = askAnyBroker(this.#connection, this.#runtime, request, { expiresAt }).finally(() =>
       this.#searches.delete(name),
     )
-    this.#searches.set(name, { answer, deadline: expiresAt })
-    return answer
+    this.#searches.set(name, { response, deadline: expiresAt })
+    return response
   }
 
   /** Returns the ids that were refused. */
@@ -182,13 +182,13 @@ export class Coordinators {
     const attempted = { operation: 'Describe', resource: `transactional ids such as '${keys[0]}'` }
     const refused = new Map<string, CoordinationError>()
     try {
-      const answer = await askAnyBroker(
+      const response = await askAnyBroker(
         this.#connection,
         this.#runtime,
         { api: 'FindCoordinators', keyType: 'transaction', keys },
         { expiresAt: this.requestDeadline(deadline) },
       )
-      for (const { key, errorCode, node } of answer.coordinators) {
+      for (const { key, errorCode, node } of response.coordinators) {
         const disposition = dispositionOf('FindCoordinators', errorCode)
         if (disposition === 'ok') this.#known.set(nameOf(transactionKey(key)), node)
         else if (disposition === 'permanent') {
@@ -223,8 +223,8 @@ export class Coordinators {
     errorCodeOf: (response: ApiResponse<A>) => number,
     attempted: Attempted,
     deadline: Deadline,
-  ): Promise<Answered<A>> {
-    let answerLost = false
+  ): Promise<Responded<A>> {
+    let responseLost = false
     let mayBeApplied = false
     let busy = 0
     let lastErrorCode: number | undefined
@@ -240,7 +240,7 @@ export class Coordinators {
               lastErrorCode,
               lastFailure,
             ),
-            { answerLost, mayBeApplied, lastErrorCode },
+            { responseLost, mayBeApplied, lastErrorCode },
             lastFailure,
           )
         }
@@ -267,21 +267,21 @@ export class Coordinators {
           // The coordinator may hear of a new topic later than the other brokers.
           delayMs = Math.min(backoffMs(this.#runtime, attempt), believedAt - this.#runtime.monotonicNow())
         } else {
-          return { response, disposition, errorCode, answerLost, appliedBefore: mayBeApplied }
+          return { response, disposition, errorCode, responseLost, appliedBefore: mayBeApplied }
         }
         lastErrorCode = errorCode
       } catch (error) {
         if (error instanceof Unanswered) {
           lastErrorCode ??= error.lastErrorCode
-          throw new Unanswered(error.message, { answerLost, mayBeApplied, lastErrorCode }, error.cause)
+          throw new Unanswered(error.message, { responseLost, mayBeApplied, lastErrorCode }, error.cause)
         }
         const failure = error instanceof RequestFailure ? permanentError(error, attempted) : error
         if (failure !== undefined) {
           // No further sending can settle whether an earlier one was applied (I9, unknown outcome).
           if (!mayBeApplied || !isCoordinationError(failure)) throw failure
-          throw new Unanswered(failure.message, { answerLost, mayBeApplied, lastErrorCode }, failure)
+          throw new Unanswered(failure.message, { responseLost, mayBeApplied, lastErrorCode }, failure)
         }
-        if (error instanceof RequestFailure && error.written) answerLost = mayBeApplied = true
+        if (error instanceof RequestFailure && error.written) responseLost = mayBeApplied = true
         if (error instanceof RequestFailure && error.written && error.kind === 'timeout') deadline.onNoResponse?.()
         this.noteError(key)
         this.forget(key)
@@ -291,7 +291,7 @@ export class Coordinators {
       if (isPast(this.#runtime, deadline)) {
         throw new Unanswered(
           timeoutText(`${request.api} for ${attempted.resource} timed out`, lastErrorCode, lastFailure),
-          { answerLost, mayBeApplied, lastErrorCode },
+          { responseLost, mayBeApplied, lastErrorCode },
           lastFailure,
         )
       }

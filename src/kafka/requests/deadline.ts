@@ -14,7 +14,7 @@ export interface Deadline {
    * times out can reset its channel, with the requests of other roles on it, so a caller's short timeout must not be
    * the deadline of a request.
    */
-  readonly answersUntil?: number
+  readonly responsesUntil?: number
   /**
    * The time for a request that is answered only after its record was replicated; default: that of any other request.
    */
@@ -45,7 +45,7 @@ export function growingMs(timeouts: { readonly requestTimeoutMs: number }, ms: n
 
 /** When a request that is sent now has to be answered. */
 export function requestDeadline(runtime: Runtime, requestTimeoutMs: number, deadline: Deadline): number {
-  return Math.min(deadline.answersUntil ?? deadline.expiresAt, runtime.monotonicNow() + requestTimeoutMs)
+  return Math.min(deadline.responsesUntil ?? deadline.expiresAt, runtime.monotonicNow() + requestTimeoutMs)
 }
 
 /**
@@ -110,10 +110,10 @@ export function waitWithin<T>(runtime: Runtime, deadline: Deadline, late: () => 
 }
 
 /** The answer, unless the deadline comes first. The request keeps its own deadline: others share its channel. */
-export async function withinTime<T>(runtime: Runtime, answer: Promise<T>, deadline: Deadline): Promise<T> {
-  answer.catch(() => undefined)
+export async function withinTime<T>(runtime: Runtime, response: Promise<T>, deadline: Deadline): Promise<T> {
+  response.catch(() => undefined)
   const wait = waitWithin<T>(runtime, deadline, () => new OperatingFailure('the request timed out'))
-  answer.then(wait.resolve, wait.reject)
+  response.then(wait.resolve, wait.reject)
   return await wait.ended
 }
 

@@ -13,7 +13,7 @@ import { type Deadline, isPast } from './deadline.js'
 import { dispositionOf } from './error-table.js'
 import { isOperatingFailure, throwIfPermanent, unauthorizedError } from './failures.js'
 import { type TransactionLookup, transactionLookup } from './mint.js'
-import { retryUnanswered } from './retry.js'
+import { retryWithoutResponse } from './retry.js'
 import { maxItemsAtOnce, SharedRequests } from './shared-requests.js'
 import { settleUnknownIds } from './unknown-ids.js'
 
@@ -68,20 +68,20 @@ export async function describeTransactions(
   deadline: Deadline,
   { retries = false }: { readonly retries?: boolean } = {},
 ): Promise<ReadonlyMap<string, ObservedLookup>> {
-  const answers = new Map<string, ObservedLookup>()
+  const responses = new Map<string, ObservedLookup>()
   const lookUp = async (some: readonly string[]): Promise<readonly string[]> => {
     const { groups, refused } = await cluster.coordinators.findAll(some, deadline)
-    for (const [id, error] of refused) answers.set(id, error)
-    await Promise.all(groups.map(({ node, ids }) => describeAt(cluster, node, ids, deadline, answers)))
-    return some.filter((id) => !answers.has(id))
+    for (const [id, error] of refused) responses.set(id, error)
+    await Promise.all(groups.map(({ node, ids }) => describeAt(cluster, node, ids, deadline, responses)))
+    return some.filter((id) => !responses.has(id))
   }
   for (let from = 0; from < roles.length; from += maxItemsAtOnce) {
     deadline.signal?.throwIfAborted()
     if (from > 0 && isPast(cluster.runtime, deadline)) break
     const some = roles.slice(from, from + maxItemsAtOnce)
-    await (retries ? retryUnanswered(cluster, some, deadline, lookUp) : lookUp(some))
+    await (retries ? retryWithoutResponse(cluster, some, deadline, lookUp) : lookUp(some))
   }
-  return answers
+  return responses
 }
 
 async function describeAt(
@@ -89,7 +89,7 @@ async function describeAt(
   node: Node,
   ids: readonly string[],
   deadline: Deadline,
-  answers: Map<string, ObservedLookup>,
+  responses: Map<string, ObservedLookup>,
 ): Promise<ReadonlyMap<string, ObservedLookup>> {
   const attempted = { operation: 'Describe', resource: `transactional ids such as '${ids[0]}'` }
   const forget = (id: string): void => {
@@ -102,15 +102,15 @@ async function describeAt(
     const request = { api: 'DescribeTransactions', transactionalIds: ids } as const
     const response = await connection.request(node, 'work', request, { expiresAt })
     const { transactions } = await settleUnknownIds({ connection, runtime }, node, 'work', response, { expiresAt })
-    const answeredAt = runtime.monotonicNow()
+    const respondedAt = runtime.monotonicNow()
     for (const description of transactions) {
       const { errorCode, transactionalId } = description
       const disposition = dispositionOf('DescribeTransactions', errorCode)
       if (disposition === 'ok' || disposition === 'absent') {
-        answers.set(transactionalId, transactionLookup(description, disposition === 'ok', sentAt, answeredAt))
+        responses.set(transactionalId, transactionLookup(description, disposition === 'ok', sentAt, respondedAt))
       } else if (disposition === 'permanent') {
         const described = { operation: 'Describe', resource: `transactional id '${transactionalId}'` }
-        answers.set(transactionalId, unauthorizedError('DescribeTransactions', errorCode, described))
+        responses.set(transactionalId, unauthorizedError('DescribeTransactions', errorCode, described))
       } else forget(transactionalId)
     }
   } catch (error) {
@@ -118,5 +118,5 @@ async function describeAt(
     for (const id of ids) forget(id)
     throwIfPermanent(error, attempted)
   }
-  return answers
+  return responses
 }

@@ -24,7 +24,7 @@ export class Unanswered extends OperatingFailure {
   /**
    * A sending of the request was written and never answered: a late copy of it may still arrive (I9, unknown outcome).
    */
-  readonly answerLost: boolean
+  readonly responseLost: boolean
   /** Whether any sending of the request may have been applied. */
   readonly mayBeApplied: boolean
   /** The last Kafka code answered, if any. */
@@ -32,11 +32,11 @@ export class Unanswered extends OperatingFailure {
 
   constructor(
     message: string,
-    sendings: { answerLost: boolean; mayBeApplied: boolean; lastErrorCode: number | undefined },
+    sendings: { responseLost: boolean; mayBeApplied: boolean; lastErrorCode: number | undefined },
     cause: unknown,
   ) {
     super(message, cause === undefined ? undefined : { cause })
-    this.answerLost = sendings.answerLost
+    this.responseLost = sendings.responseLost
     this.mayBeApplied = sendings.mayBeApplied
     this.lastErrorCode = sendings.lastErrorCode
   }
@@ -73,7 +73,7 @@ export function checkRetriable(error: unknown, attempted: Attempted): void {
 }
 
 /** Throws the caller's error for a permanent code, and an `OperatingFailure` for any other code but 0. */
-export function checkAnswer(api: ApiName, errorCode: number, attempted: Attempted): void {
+export function checkResponse(api: ApiName, errorCode: number, attempted: Attempted): void {
   const disposition = dispositionOf(api, errorCode)
   if (disposition === 'permanent') throw refusalError(api, errorCode, attempted)
   if (disposition !== 'ok') throw new OperatingFailure(`${api} answered ${kafkaErrorName(errorCode)}`)

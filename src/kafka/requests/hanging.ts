@@ -30,12 +30,12 @@ export async function producersIn(
 ): Promise<readonly (ActiveProducer & { readonly topic: string; readonly partition: number })[]> {
   const found = []
   const metadata = await survey.metadata(topics, deadline)
-  if (metadata.kind !== 'answered') return []
+  if (metadata.kind !== 'responded') return []
   // One topic after the other, because guarded writes use the same sockets.
   for (const { topic, partitions } of metadata.value.topics.filter(mayRead)) {
     const leaders = [...byLeader(partitions, metadata.value.brokers)]
-    const answers = await Promise.all(leaders.map(([leader, led]) => survey.producers(leader, topic, led, deadline)))
-    for (const [partition, producers] of answers.flatMap((one) => (one.kind === 'answered' ? [...one.value] : []))) {
+    const responses = await Promise.all(leaders.map(([leader, led]) => survey.producers(leader, topic, led, deadline)))
+    for (const [partition, producers] of responses.flatMap((one) => (one.kind === 'responded' ? [...one.value] : []))) {
       for (const producer of producers) found.push({ ...producer, topic, partition })
     }
   }
@@ -69,7 +69,7 @@ export async function asHanging(
   const transactionalId = (await survey.transactionalIdsOf([open.producerId], deadline)).get(open.producerId)
   if (transactionalId !== undefined) {
     const described = (await survey.transactions([transactionalId], deadline)).get(transactionalId)
-    if (described?.kind !== 'answered') return undefined
+    if (described?.kind !== 'responded') return undefined
     const { topics } = described.value
     if (topics.some(({ topic, partitions }) => topic === open.topic && partitions.includes(open.partition))) {
       return undefined

@@ -102,11 +102,11 @@ export class LostMarkers {
     const survey = new Survey(cluster)
     const ask = async ({ node, led }: { readonly node: Node; readonly led: readonly number[] }): Promise<void> => {
       const asked = await survey.producers(node, topic, led, { ...deadline, expiresAt })
-      if (asked.kind === 'unanswered') {
+      if (asked.kind === 'no-response') {
         for (const partition of led) cluster.metadata.forget(topic, partition)
         throw new OperatingFailure(`the open transactions in '${topic}' were not listed: ${asked.reason}`)
       }
-      for (const [partition, producers] of asked.kind === 'answered' ? asked.value : []) {
+      for (const [partition, producers] of asked.kind === 'responded' ? asked.value : []) {
         const own = producers.find(({ producerId }) => producerId === pair.producerId)
         if (own !== undefined && own.transactionStart >= 0n) open.set(partition, own)
       }

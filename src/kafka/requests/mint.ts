@@ -9,7 +9,7 @@ import { entryOf } from '../../base/maps.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { Node, TransactionDescription } from './api-table.js'
 import { type ClusterConnection, RequestFailure } from './connection.js'
-import { type Answered, type Coordinators, transactionKey } from './coordinator.js'
+import { type Coordinators, type Responded, transactionKey } from './coordinator.js'
 import { type Deadline, type Waiting, waitWithin } from './deadline.js'
 import { dispositionOf, ownCode, refusalError } from './error-table.js'
 import { OperatingFailure, throwIfPermanent } from './failures.js'
@@ -31,7 +31,7 @@ export interface TransactionLookup extends ProducerPair {
   /** When the last transaction began, by the coordinator's clock; -1 if none has since the last epoch bump. */
   readonly startTimeMs: bigint
   readonly sentAt: number
-  readonly answeredAt: number
+  readonly respondedAt: number
   /**
    * When the last request was sent, if the lookup took several. Its freshness counts from then (I10, fresh knowledge).
    */
@@ -221,16 +221,16 @@ export class MintTurn {
       throwIfPermanent(error, attempted)
       throw new LookupFailure(`The transaction coordinator of '${this.#role}' did not respond: ${error.message}`, error)
     }
-    const answeredAt = this.#cluster.runtime.monotonicNow()
+    const respondedAt = this.#cluster.runtime.monotonicNow()
     const { transactions, repeatedAt } = described
     const description = transactions.find(({ transactionalId }) => transactionalId === this.#role)
     if (description === undefined)
       throw new LookupFailure(`The coordinator's response does not include '${this.#role}'`)
     const disposition = dispositionOf('DescribeTransactions', description.errorCode)
     if (disposition === 'ok' || disposition === 'absent') {
-      const roundTrip = answeredAt - (repeatedAt ?? sentAt)
+      const roundTrip = respondedAt - (repeatedAt ?? sentAt)
       this.#queue.fastestLookupMs = Math.min(this.#queue.fastestLookupMs ?? roundTrip, roundTrip)
-      const lookup = transactionLookup(description, disposition === 'ok', sentAt, answeredAt)
+      const lookup = transactionLookup(description, disposition === 'ok', sentAt, respondedAt)
       return repeatedAt === undefined ? lookup : { ...lookup, repeatedAt }
     }
     const refusal = refusalError('DescribeTransactions', description.errorCode, attempted)
@@ -248,7 +248,7 @@ export class MintTurn {
   async mint(transactionTimeoutMs: number, expiresAt: number, expected?: ProducerPair): Promise<MintOutcome> {
     const attempted = { operation: 'Write', resource: `transactional id '${this.#role}'` }
     try {
-      const answer = this.#cluster.connection.request(
+      const reply = this.#cluster.connection.request(
         this.#node,
         'mint',
         {
@@ -261,7 +261,7 @@ export class MintTurn {
         { expiresAt, onlyIfIdle: true },
       )
       this.#queue.waiting[0]?.prepare()
-      const response = await answer
+      const response = await reply
       const disposition = dispositionOf('InitProducerId', response.errorCode)
       if (disposition === 'ok') return { kind: 'minted', pair: pairOf(response) }
       if (disposition === 'retry-now') return { kind: 'repeat-lookup' }
@@ -299,7 +299,7 @@ export async function mintExpecting(
   deadline: Deadline,
 ): Promise<ProducerPair | undefined> {
   const attempted = { operation: 'Write', resource: `transactional id '${role}'` }
-  const answered: Answered<'InitProducerId'> = await coordinators.ask(
+  const responded: Responded<'InitProducerId'> = await coordinators.ask(
     transactionKey(role),
     'mint',
     {
@@ -313,19 +313,19 @@ export async function mintExpecting(
     attempted,
     deadline,
   )
-  if (answered.disposition === 'ok') return pairOf(answered.response)
-  if (answered.disposition === 'fenced') return undefined
-  throw refusalError('InitProducerId', answered.errorCode, attempted)
+  if (responded.disposition === 'ok') return pairOf(responded.response)
+  if (responded.disposition === 'fenced') return undefined
+  throw refusalError('InitProducerId', responded.errorCode, attempted)
 }
 
 export function transactionLookup(
   { state, producerId, producerEpoch, topics, startTimeMs }: TransactionDescription,
   found: boolean,
   sentAt: number,
-  answeredAt: number,
+  respondedAt: number,
 ): TransactionLookup {
   const partitions = topics.flatMap(({ topic, partitions: indexes }) => indexes.map((index) => `${topic}-${index}`))
-  return { found, state, producerId, producerEpoch, partitions, startTimeMs, sentAt, answeredAt }
+  return { found, state, producerId, producerEpoch, partitions, startTimeMs, sentAt, respondedAt }
 }
 
 function pairOf({ producerId, producerEpoch }: ProducerPair): ProducerPair {

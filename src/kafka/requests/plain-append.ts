@@ -2,7 +2,7 @@
 import { coordinationError, retriableError, withBrokerAdvice } from '../../base/errors.js'
 import type { Cluster } from './cluster.js'
 import type { Deadline } from './deadline.js'
-import { produceUntilAnswered } from './produce.js'
+import { produceUntilResponse } from './produce.js'
 import type { ProducedBatch } from './record-types.js'
 import type { PartitionRecords } from './transaction.js'
 
@@ -21,12 +21,12 @@ export async function appendPlain(
   deadline: Deadline,
 ): Promise<readonly bigint[]> {
   const batches = targets.map(({ topic, partition, records }) => ({ topic, partition, batch: plainBatch(records) }))
-  const outcomes = await produceUntilAnswered(cluster, null, batches, deadline)
+  const outcomes = await produceUntilResponse(cluster, null, batches, deadline)
   return outcomes.map((outcome, index) => {
     const { topic = '', partition = 0 } = targets[index] ?? {}
     if (outcome.kind === 'appended') return outcome.baseOffset
     if (outcome.kind === 'permanent') throw outcome.error
-    if (outcome.kind === 'unanswered') {
+    if (outcome.kind === 'no-response') {
       throw retriableError(withBrokerAdvice(outcome.message), outcome.cause)
     }
     if (outcome.kind !== 'refused') throw new Error(`a plain batch was answered '${outcome.kind}'`)

@@ -42,7 +42,7 @@ export type ProduceOutcome =
       /** Indexes of the records at fault, where the broker named them. */
       readonly recordIndexes: readonly number[]
       /** An earlier sending of the batch went unanswered. */
-      readonly answerLost: boolean
+      readonly responseLost: boolean
       /** The batch was not sent, because the broker takes no request of its size. */
       readonly isAboveLimit?: boolean
     }
@@ -53,7 +53,7 @@ export type ProduceOutcome =
       readonly isOutOfSequence?: boolean
     }
   /** The deadline passed; `mayBeAppended` when a sending of it was written. */
-  | { readonly kind: 'unanswered'; readonly mayBeAppended: boolean; readonly message: string; readonly cause: unknown }
+  | { readonly kind: 'no-response'; readonly mayBeAppended: boolean; readonly message: string; readonly cause: unknown }
 
 /**
  * The part of a request's time for which the broker may wait for its replicas. It answers then, so that the client's
@@ -73,7 +73,7 @@ const partitionOverheadBytes = 16
 interface Pending {
   readonly index: number
   readonly target: PartitionBatch
-  answerLost: boolean
+  responseLost: boolean
   written: boolean
   problem: { readonly message: string; readonly cause: unknown }
 }
@@ -82,7 +82,7 @@ interface Pending {
  * Produces every batch and returns their outcomes in the same order. Batches of one call go to distinct partitions.
  * `meanwhile` is called while the brokers work.
  */
-export async function produceUntilAnswered(
+export async function produceUntilResponse(
   cluster: Cluster,
   transactionalId: string | null,
   batches: readonly PartitionBatch[],
@@ -94,7 +94,7 @@ export async function produceUntilAnswered(
   let pending: Pending[] = batches.map((target, index) => ({
     index,
     target,
-    answerLost: false,
+    responseLost: false,
     written: false,
     problem: { message: 'the request was never sent', cause: undefined },
   }))
@@ -109,7 +109,7 @@ export async function produceUntilAnswered(
       group.pending.push(entry)
       byLeader.set(leader.node.id, group)
     }
-    const answered = Promise.all(
+    const responded = Promise.all(
       [...byLeader.values()].map(({ leader, pending: group }) =>
         (cluster.requestLimits.of(leader.node) === undefined ? produceOnce : produceWithinLimit)(
           cluster,
@@ -122,7 +122,7 @@ export async function produceUntilAnswered(
       ),
     )
     meanwhile?.()
-    await answered
+    await responded
     pending = pending.filter(({ index }) => !outcomes.has(index))
     if (pending.length === 0 || deadline.signal?.aborted === true) break
     for (const { target } of pending) metadata.forget(target.topic, target.partition)
@@ -130,7 +130,7 @@ export async function produceUntilAnswered(
   }
   for (const { index, target, written, problem } of pending) {
     outcomes.set(index, {
-      kind: 'unanswered',
+      kind: 'no-response',
       mayBeAppended: written,
       message: `Produce to ${target.topic}-${target.partition} timed out: ${problem.message}`,
       cause: problem.cause,
@@ -217,13 +217,13 @@ function aboveLimit(
 ): ProduceOutcome {
   const message = `Produce to ${target.topic}-${target.partition} has ${bytes} bytes, and broker ${node.id} does not respond to requests of ${limit} bytes; send smaller records, or raise socket.request.max.bytes of the broker and the limit of any proxy`
   // A batch that was written may have been appended all the same (I9, unknown outcome).
-  if (written) return { kind: 'unanswered', mayBeAppended: true, message, cause: undefined }
+  if (written) return { kind: 'no-response', mayBeAppended: true, message, cause: undefined }
   return {
     kind: 'refused',
     errorCode: messageTooLarge,
     message,
     recordIndexes: [],
-    answerLost: false,
+    responseLost: false,
     isAboveLimit: true,
   }
 }
@@ -261,36 +261,36 @@ async function produceOnce(
     )
     for (const entry of group) {
       const { topic, partition } = entry.target
-      const answer = response.topics
+      const reply = response.topics
         .find((candidate) => candidate.topic === topic)
         ?.partitions.find((candidate) => candidate.partition === partition)
       entry.written = true
-      if (answer === undefined) {
-        entry.answerLost = true
+      if (reply === undefined) {
+        entry.responseLost = true
         entry.problem = { message: 'the response does not include the partition', cause: undefined }
         continue
       }
       const resource = `${topic}-${partition}`
       // The message of a record has the details, such as which times the broker takes.
-      const reasons = [answer.errorMessage, answer.recordErrors[0]?.message].filter((reason) => reason != null)
-      const described = [`Produce to ${resource} answered ${kafkaErrorName(answer.errorCode)}`, ...reasons].join(': ')
-      switch (dispositionOf('Produce', answer.errorCode)) {
+      const reasons = [reply.errorMessage, reply.recordErrors[0]?.message].filter((reason) => reason != null)
+      const described = [`Produce to ${resource} answered ${kafkaErrorName(reply.errorCode)}`, ...reasons].join(': ')
+      switch (dispositionOf('Produce', reply.errorCode)) {
         case 'ok':
-          outcomes.set(entry.index, { kind: 'appended', baseOffset: answer.baseOffset })
+          outcomes.set(entry.index, { kind: 'appended', baseOffset: reply.baseOffset })
           break
         case 'fenced':
           outcomes.set(entry.index, { kind: 'fenced' })
           break
         case 'check-fence':
-          outcomes.set(entry.index, { kind: 'check-fence', errorCode: answer.errorCode })
+          outcomes.set(entry.index, { kind: 'check-fence', errorCode: reply.errorCode })
           break
         case 'refuse':
           outcomes.set(entry.index, {
             kind: 'refused',
-            errorCode: answer.errorCode,
-            message: refusalText(described, answer.errorCode, entry.target.batch),
-            recordIndexes: answer.recordErrors.map(({ batchIndex }) => batchIndex),
-            answerLost: entry.answerLost,
+            errorCode: reply.errorCode,
+            message: refusalText(described, reply.errorCode, entry.target.batch),
+            recordIndexes: reply.recordErrors.map(({ batchIndex }) => batchIndex),
+            responseLost: entry.responseLost,
           })
           break
         case 'retry-now':
@@ -304,8 +304,8 @@ async function produceOnce(
         case 'permanent':
           outcomes.set(entry.index, {
             kind: 'permanent',
-            error: refusalError('Produce', answer.errorCode, { operation: 'Write', resource: `topic '${topic}'` }),
-            isOutOfSequence: isOutOfSequence(answer.errorCode) && !entry.answerLost,
+            error: refusalError('Produce', reply.errorCode, { operation: 'Write', resource: `topic '${topic}'` }),
+            isOutOfSequence: isOutOfSequence(reply.errorCode) && !entry.responseLost,
           })
           break
       }
@@ -313,10 +313,10 @@ async function produceOnce(
   } catch (error) {
     for (const { target } of group) if (target.batch.encoded !== undefined) target.batch.encoded.isPinned = true
     if (!(error instanceof RequestFailure)) throw error
-    const isFirstLoss = group.every(({ answerLost }) => !answerLost)
+    const isFirstLoss = group.every(({ responseLost }) => !responseLost)
     for (const entry of group) {
       throwIfPermanent(error, { operation: 'Write', resource: `topic '${entry.target.topic}'` })
-      if (error.written) entry.answerLost = entry.written = true
+      if (error.written) entry.responseLost = entry.written = true
       noteFailure(entry, error, isPast(runtime, deadline))
     }
     const topic = group[0]?.target.topic

@@ -34,7 +34,7 @@ export class RemovedBrokers {
   readonly #options: RemovedBrokersOptions
   readonly #used = new Map<number, Used>()
   readonly #asking = new Set<number | 'seed'>()
-  #answering: { readonly node: Node; readonly listed: number; readonly at: number } | undefined
+  #responding: { readonly node: Node; readonly listed: number; readonly at: number } | undefined
   #steps = 0
   #checkedAt = Number.NEGATIVE_INFINITY
   #timer: Timer | undefined
@@ -52,21 +52,21 @@ export class RemovedBrokers {
     }
   }
 
-  noteAnswer({ id }: Node): void {
+  noteResponse({ id }: Node): void {
     const used = this.#used.get(id)
     if (used !== undefined) used.quietChecks = 0
   }
 
   /** Whether the broker has answered a request since the last check but one. */
-  hasJustAnswered({ id }: Node): boolean {
+  hasJustResponded({ id }: Node): boolean {
     return (this.#used.get(id)?.quietChecks ?? checksUntilQuiet) < checksUntilQuiet
   }
 
   /**
    * A broker to ask in place of a seed, which may be the frozen one. Undefined unless one has just answered a check.
    */
-  get answering(): Node | undefined {
-    const found = this.#answering
+  get responding(): Node | undefined {
+    const found = this.#responding
     return found !== undefined && this.#options.runtime.monotonicNow() - found.at < heldUpMs ? found.node : undefined
   }
 
@@ -84,7 +84,7 @@ export class RemovedBrokers {
       if (--this.#steps === 0) {
         this.#timer?.cancel()
         // The broker may have been removed since the last check, with requests of others still waiting for it.
-        if (this.answering !== undefined) void this.#ask(this.answering)
+        if (this.responding !== undefined) void this.#ask(this.responding)
       }
     }
   }
@@ -97,7 +97,7 @@ export class RemovedBrokers {
         used.quietChecks += 1
         void this.#ask(used.node)
       }
-      if (this.answering === undefined) void this.#ask('seed')
+      if (this.responding === undefined) void this.#ask('seed')
     })
   }
 
@@ -109,24 +109,24 @@ export class RemovedBrokers {
     const { connection, runtime } = cluster
     const request = { api: 'Metadata', topics: [] } as const
     const options = cluster.deadline(1)
-    const answer =
+    const response =
       asked === 'seed'
         ? askAnyBroker(connection, runtime, request, options)
         : connection.request(asked, 'probe', request, options)
-    const { brokers } = await answer.catch(() => ({ brokers: [] }))
+    const { brokers } = await response.catch(() => ({ brokers: [] }))
     this.#asking.delete(key)
     // With ZooKeeper, a broker that has just started lists none.
     if (brokers.length === 0) return
     // A broker that is cut off from the others goes on listing all of them.
-    const isBetter = this.answering === undefined || brokers.length <= (this.#answering?.listed ?? 0)
+    const isBetter = this.responding === undefined || brokers.length <= (this.#responding?.listed ?? 0)
     if (asked !== 'seed' && isBetter)
-      this.#answering = { node: asked, listed: brokers.length, at: runtime.monotonicNow() }
+      this.#responding = { node: asked, listed: brokers.length, at: runtime.monotonicNow() }
     this.#giveUpAllBut(brokers)
   }
 
   #giveUpAllBut(brokers: readonly Node[]): void {
     for (const [id, { node, channels }] of [...this.#used]) {
-      if (this.hasJustAnswered(node) || brokers.some((broker) => broker.id === id)) continue
+      if (this.hasJustResponded(node) || brokers.some((broker) => broker.id === id)) continue
       this.#used.delete(id)
       this.#options.removed(node)
       for (const channel of channels) this.#options.cluster().connection.reset(node, channel)

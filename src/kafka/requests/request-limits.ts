@@ -102,10 +102,10 @@ export class RequestLimits {
   async #isTooLarge(node: Node, bytes: number, lost: LostRequest): Promise<boolean | undefined> {
     // A closed connection is seen at once, so more of them can be afforded than of timeouts.
     for (let evidence = 0; ; ) {
-      if ((await this.#send(node, 0, lost)) !== 'answered') return undefined
+      if ((await this.#send(node, 0, lost)) !== 'responded') return undefined
       if (evidence >= 4) return true
       const outcome = await this.#send(node, bytes + headerBytes, lost)
-      if (outcome === 'answered') return false
+      if (outcome === 'responded') return false
       if (outcome !== 'closed' && outcome !== 'timeout') return undefined
       evidence += outcome === 'closed' ? 1 : 2
     }
@@ -115,14 +115,14 @@ export class RequestLimits {
     node: Node,
     bytes: number,
     { topic, timeoutMs }: LostRequest,
-  ): Promise<'answered' | 'unsent' | RequestFailureKind> {
+  ): Promise<'responded' | 'unsent' | RequestFailureKind> {
     const records = [{ key: null, value: new Uint8Array(bytes), headers: [], timestamp: 0n }]
     const batch = { producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records }
     const topics = [{ topic, partitions: [{ partition: missingPartition, batch }] }]
     const request = { api: 'Produce', transactionalId: null, timeoutMs: Math.ceil(timeoutMs), topics } as const
     try {
       await this.#connection.request(node, 'trial', request, { expiresAt: this.#runtime.monotonicNow() + timeoutMs })
-      return 'answered'
+      return 'responded'
     } catch (error) {
       if (!(error instanceof RequestFailure)) throw error
       return error.written ? error.kind : 'unsent'

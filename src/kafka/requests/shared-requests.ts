@@ -13,28 +13,28 @@ const maxInFlight = 2
 export const maxItemsAtOnce = 500
 
 /** Sends one request for the items. A shared request has no deadline of a caller, so it must limit its own time. */
-type Send<Item, Answer> = (items: readonly Item[], deadline: Deadline) => Promise<Answer>
+type Send<Item, Reply> = (items: readonly Item[], deadline: Deadline) => Promise<Reply>
 
-export class SharedRequests<Answer, Item = void> {
+export class SharedRequests<Reply, Item = void> {
   readonly #runtime: Runtime
-  readonly #send: Send<Item, Answer>
-  readonly #waiting = new Map<Waiting<Answer>, Item>()
+  readonly #send: Send<Item, Reply>
+  readonly #waiting = new Map<Waiting<Reply>, Item>()
   #inFlight = 0
 
-  constructor(runtime: Runtime, send: Send<Item, Answer>) {
+  constructor(runtime: Runtime, send: Send<Item, Reply>) {
     this.#runtime = runtime
     this.#send = send
   }
 
   /** Sends in this tick if few requests are in flight. @throws what the request threw; else as `withinTime`. */
-  async ask(deadline: Deadline, item: Item): Promise<Answer> {
+  async ask(deadline: Deadline, item: Item): Promise<Reply> {
     if (this.#inFlight < maxInFlight) return await this.#run([item], deadline)
-    const wait = waitWithin<Answer>(this.#runtime, deadline, () => new OperatingFailure('the request timed out'))
+    const wait = waitWithin<Reply>(this.#runtime, deadline, () => new OperatingFailure('the request timed out'))
     this.#waiting.set(wait, item)
     return await wait.ended.finally(() => this.#waiting.delete(wait))
   }
 
-  async #run(items: readonly Item[], deadline: Deadline): Promise<Answer> {
+  async #run(items: readonly Item[], deadline: Deadline): Promise<Reply> {
     this.#inFlight += 1
     try {
       return await this.#send(items, deadline)
@@ -45,7 +45,7 @@ export class SharedRequests<Answer, Item = void> {
   }
 
   #sendNext(): void {
-    const waits: Waiting<Answer>[] = []
+    const waits: Waiting<Reply>[] = []
     const items = new Set<Item>()
     for (const [wait, item] of this.#waiting) {
       if (items.size === maxItemsAtOnce) break
@@ -54,7 +54,7 @@ export class SharedRequests<Answer, Item = void> {
       this.#waiting.delete(wait)
     }
     if (waits.length === 0) return
-    const answer = this.#run([...items], { expiresAt: Number.POSITIVE_INFINITY })
-    for (const { resolve, reject } of waits) answer.then(resolve, reject)
+    const response = this.#run([...items], { expiresAt: Number.POSITIVE_INFINITY })
+    for (const { resolve, reject } of waits) response.then(resolve, reject)
   }
 }

@@ -23,14 +23,14 @@ import { type FoundCoordinators, transactionKey } from './coordinator.js'
 import { type Deadline, isPast, pause, requestDeadline, withinTime } from './deadline.js'
 import { type Attempted, dispositionOf, kafkaErrorName, ownCode, refusalError } from './error-table.js'
 import { isOperatingFailure } from './failures.js'
-import { backoffMs, retryUnanswered } from './retry.js'
+import { backoffMs, retryWithoutResponse } from './retry.js'
 import { maxItemsAtOnce } from './shared-requests.js'
 import { settleUnknownIds } from './unknown-ids.js'
 import { servesUpTo } from './versions.js'
 
 /** The answer to a question, or why there is none. */
 export type Asked<T> =
-  | { readonly kind: 'answered'; readonly value: T }
+  | { readonly kind: 'responded'; readonly value: T }
   /** What was asked for does not exist. */
   | { readonly kind: 'absent'; readonly reason: string }
   /** The principal may not ask. */
@@ -39,7 +39,7 @@ export type Asked<T> =
   | { readonly kind: 'unsupported'; readonly reason: string }
   /** The broker refused for good, and not for want of a permission. */
   | { readonly kind: 'refused'; readonly reason: string }
-  | { readonly kind: 'unanswered'; readonly reason: string }
+  | { readonly kind: 'no-response'; readonly reason: string }
 
 /** Kafka's numbers of the operations that matter here. */
 export const operations = { all: 2, read: 3, write: 4, describe: 8, describeConfigs: 10 } as const
@@ -70,7 +70,7 @@ export class Survey {
   async topicNames(deadline: Deadline): Promise<Asked<readonly string[]>> {
     const request = { api: 'Metadata', topics: [], withAllTopics: true } as const
     const asked = await this.#ask('seed', request, () => 0, describeCluster, deadline)
-    return mapAnswer(asked, ({ topics }) => topics.map(({ topic }) => topic))
+    return mapResponse(asked, ({ topics }) => topics.map(({ topic }) => topic))
   }
 
   /**
@@ -81,7 +81,7 @@ export class Survey {
     const { connection, runtime } = this.#cluster
     const listed = await withinTime(runtime, Promise.resolve(connection.listed?.()), deadline).catch(() => undefined)
     const ask = (node: Node) => this.#ask(node, { api: 'Metadata', topics: [] }, () => 0, describeCluster, deadline)
-    const idAt = async (node: Node) => [node, mapAnswer(await ask(node), ({ clusterId }) => clusterId)] as const
+    const idAt = async (node: Node) => [node, mapResponse(await ask(node), ({ clusterId }) => clusterId)] as const
     return new Map(await Promise.all([...(listed ?? []), ...advertised].map(idAt)))
   }
 
@@ -94,27 +94,27 @@ export class Survey {
     const attempted = { operation: 'DescribeConfigs', resource: 'the cluster' }
     const request = { api: 'DescribeBrokerConfigs', broker: node.id } as const
     const asked = await this.#ask(node, request, ownCode, attempted, deadline)
-    return mapAnswer(asked, ({ configs }) => configs)
+    return mapResponse(asked, ({ configs }) => configs)
   }
 
   async topicSettings(topic: string, deadline: Deadline): Promise<Asked<ReadonlyMap<string, string | null>>> {
     const attempted = { operation: 'DescribeConfigs', resource: `topic '${topic}'` }
     const request = { api: 'DescribeConfigs', topic } as const
     const asked = await this.#ask('seed', request, ownCode, attempted, deadline)
-    return mapAnswer(asked, ({ configs }) => configs)
+    return mapResponse(asked, ({ configs }) => configs)
   }
 
   /** The ACLs of the topic; `absent` where the cluster has no authorizer. */
   async acls(topic: string, deadline: Deadline): Promise<Asked<readonly AclBinding[]>> {
     const request = { api: 'DescribeAcls', topic } as const
     const asked = await this.#ask('seed', request, ownCode, describeCluster, deadline)
-    return mapAnswer(asked, ({ bindings }) => bindings)
+    return mapResponse(asked, ({ bindings }) => bindings)
   }
 
   /** Whether `unfinishedTransactions` leaves out the young ones at this broker. ListTransactions 0 cannot. */
   async filtersByAge(node: Node, deadline: Deadline): Promise<boolean> {
     const asked = await this.apiVersions(node, deadline)
-    const apis = asked.kind === 'answered' ? asked.value.apis : []
+    const apis = asked.kind === 'responded' ? asked.value.apis : []
     return servesUpTo(apis, listTransactionsKey, 1)
   }
 
@@ -133,19 +133,19 @@ export class Survey {
       longerThanMs,
     } as const
     const asked = await this.#ask(node, request, ownCode, attempted, deadline)
-    return mapAnswer(asked, ({ transactions }) => transactions.map(({ transactionalId }) => transactionalId))
+    return mapResponse(asked, ({ transactions }) => transactions.map(({ transactionalId }) => transactionalId))
   }
 
   /** By producer id. Asks all coordinators, which leave out the ids that this principal may not describe. */
   async transactionalIdsOf(producerIds: readonly bigint[], deadline: Deadline): Promise<ReadonlyMap<bigint, string>> {
     const metadata = await this.metadata([], deadline)
-    if (metadata.kind !== 'answered') return new Map()
+    if (metadata.kind !== 'responded') return new Map()
     const attempted = { operation: 'Describe', resource: `the transactions of producer ${producerIds[0]}` }
     const request = { api: 'ListTransactions', states: [], producerIds, longerThanMs: -1 } as const
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       metadata.value.brokers.map((node) => this.#ask(node, request, ownCode, attempted, deadline)),
     )
-    const listed = answers.flatMap((asked) => (asked.kind === 'answered' ? asked.value.transactions : []))
+    const listed = responses.flatMap((asked) => (asked.kind === 'responded' ? asked.value.transactions : []))
     return new Map(listed.map(({ producerId, transactionalId }) => [producerId, transactionalId]))
   }
 
@@ -157,12 +157,12 @@ export class Survey {
     deadline: Deadline,
   ): Promise<Asked<ReadonlyMap<number, readonly ActiveProducer[]>>> {
     const attempted = { operation: 'Read', resource: `topic '${topic}'` }
-    const firstError = ({ partitions: answers }: ApiResponse<'DescribeProducers'>): number =>
-      answers.find(({ errorCode }) => dispositionOf('DescribeProducers', errorCode) !== 'ok')?.errorCode ?? 0
+    const firstError = ({ partitions: responses }: ApiResponse<'DescribeProducers'>): number =>
+      responses.find(({ errorCode }) => dispositionOf('DescribeProducers', errorCode) !== 'ok')?.errorCode ?? 0
     const request = { api: 'DescribeProducers', topic, partitions } as const
-    return mapAnswer(
+    return mapResponse(
       await this.#ask(node, request, firstError, attempted, deadline),
-      (answer) => new Map(answer.partitions.map(({ partition, producers }) => [partition, producers])),
+      (response) => new Map(response.partitions.map(({ partition, producers }) => [partition, producers])),
     )
   }
 
@@ -171,16 +171,16 @@ export class Survey {
     ids: readonly string[],
     deadline: Deadline,
   ): Promise<ReadonlyMap<string, Asked<TransactionDescription>>> {
-    const answers = new Map<string, Asked<TransactionDescription>>()
+    const responses = new Map<string, Asked<TransactionDescription>>()
     for (let from = 0; from < ids.length; from += maxItemsAtOnce) {
-      await retryUnanswered(this.#cluster, ids.slice(from, from + maxItemsAtOnce), deadline, async (some) => {
+      await retryWithoutResponse(this.#cluster, ids.slice(from, from + maxItemsAtOnce), deadline, async (some) => {
         const { groups, failureOf } = await this.#coordinatorsOf(some, deadline)
-        for (const id of some) answers.set(id, failureOf(id))
-        await Promise.all(groups.map(({ node, ids: those }) => this.#describe(node, those, deadline, answers)))
-        return some.filter((id) => answers.get(id)?.kind === 'unanswered')
+        for (const id of some) responses.set(id, failureOf(id))
+        await Promise.all(groups.map(({ node, ids: those }) => this.#describe(node, those, deadline, responses)))
+        return some.filter((id) => responses.get(id)?.kind === 'no-response')
       })
     }
-    return answers
+    return responses
   }
 
   /**
@@ -195,22 +195,22 @@ export class Survey {
     const nobody = { transactionalId: id, producerId: nobodysProducerId, producerEpoch: 0 }
     const request = { api: 'EndTxn', ...nobody, committed: false } as const
     const asked = await this.#ask(group.node, request, ownCode, attempted, deadline)
-    if (asked.kind === 'forbidden') return { kind: 'answered', value: false }
+    if (asked.kind === 'forbidden') return { kind: 'responded', value: false }
     // The broker checks the permission first, so a refusal of the producer id proves that the permission is there.
-    return asked.kind === 'refused' || asked.kind === 'answered' ? { kind: 'answered', value: true } : asked
+    return asked.kind === 'refused' || asked.kind === 'responded' ? { kind: 'responded', value: true } : asked
   }
 
   async #coordinatorsOf(
     ids: readonly string[],
     deadline: Deadline,
-  ): Promise<{ readonly groups: FoundCoordinators['groups']; readonly failureOf: (id: string) => NotAnswered }> {
+  ): Promise<{ readonly groups: FoundCoordinators['groups']; readonly failureOf: (id: string) => WithoutResponse }> {
     const { coordinators, runtime } = this.#cluster
     try {
       const { groups, refused } = await withinTime(runtime, coordinators.findAll(ids, deadline), deadline)
-      const failureOf = (id: string): NotAnswered => {
+      const failureOf = (id: string): WithoutResponse => {
         const error = refused.get(id)
         if (error !== undefined) return outcomeOf(error, deadline)
-        return { kind: 'unanswered', reason: 'its coordinator could not be found' }
+        return { kind: 'no-response', reason: 'its coordinator could not be found' }
       }
       return { groups, failureOf }
     } catch (error) {
@@ -223,15 +223,15 @@ export class Survey {
     node: Node,
     ids: readonly string[],
     deadline: Deadline,
-    answers: Map<string, Asked<TransactionDescription>>,
+    responses: Map<string, Asked<TransactionDescription>>,
   ): Promise<void> {
     const attempted = { operation: 'Describe', resource: `transactional ids such as '${ids[0]}'` }
     const request = { api: 'DescribeTransactions', transactionalIds: ids } as const
     const asked = await this.#ask(node, request, () => 0, attempted, deadline)
-    if (asked.kind !== 'answered') {
+    if (asked.kind !== 'responded') {
       for (const id of ids) {
         this.#cluster.coordinators.forget(transactionKey(id))
-        answers.set(id, asked)
+        responses.set(id, asked)
       }
       return
     }
@@ -243,8 +243,8 @@ export class Survey {
       const { errorCode, transactionalId } = description
       const resource = `transactional id '${transactionalId}'`
       const outcome = outcomeOfCode('DescribeTransactions', errorCode, { operation: 'Describe', resource })
-      if (outcome?.kind === 'unanswered') this.#cluster.coordinators.forget(transactionKey(transactionalId))
-      answers.set(transactionalId, outcome ?? { kind: 'answered', value: description })
+      if (outcome?.kind === 'no-response') this.#cluster.coordinators.forget(transactionKey(transactionalId))
+      responses.set(transactionalId, outcome ?? { kind: 'responded', value: description })
     }
   }
 
@@ -257,7 +257,7 @@ export class Survey {
     deadline: Deadline,
   ): Promise<Asked<ApiResponse<A>>> {
     const { connection, runtime, requestTimeoutMs } = this.#cluster
-    let last: NotAnswered = { kind: 'unanswered', reason: 'the request timed out before it could be sent' }
+    let last: WithoutResponse = { kind: 'no-response', reason: 'the request timed out before it could be sent' }
     // A broker that starts, or a coordinator that loads, refuses at once. The attempts alone would end within a second.
     const patience = this.#cluster.deadline(node === 'seed' || request.api === 'ListTransactions' ? 1 : 0)
     const mayAsk = (attempt: number): boolean => attempt < maxAttempts || !isPast(runtime, patience)
@@ -274,14 +274,14 @@ export class Survey {
         const response = await withinTime(runtime, asked, deadline)
         const errorCode = errorCodeOf(response)
         const outcome = outcomeOfCode(request.api, errorCode, attempted)
-        if (outcome === undefined) return { kind: 'answered', value: response }
-        if (outcome.kind !== 'unanswered') return this.#noted(outcome)
+        if (outcome === undefined) return { kind: 'responded', value: response }
+        if (outcome.kind !== 'no-response') return this.#noted(outcome)
         last = outcome
       } catch (error) {
         last = this.#withPace(outcomeOf(error, deadline, attempted))
         // Another attempt at `seed` asks the next broker of the list; a named broker would only be asked again.
         const mayBeAnother = node === 'seed' || (error instanceof RequestFailure && error.kind === 'closed')
-        if (last.kind !== 'unanswered' || !mayBeAnother) return this.#noted(last)
+        if (last.kind !== 'no-response' || !mayBeAnother) return this.#noted(last)
       }
       await pause(runtime, backoffMs(runtime, attempt), deadline)
     }
@@ -289,12 +289,12 @@ export class Survey {
   }
 
   /** A check's deadline does not grow, so on a slow cluster a sound broker can miss it. */
-  #withPace(outcome: NotAnswered): NotAnswered {
-    if (outcome.kind !== 'unanswered' || !this.#cluster.connection.responseMs?.()) return outcome
+  #withPace(outcome: WithoutResponse): WithoutResponse {
+    if (outcome.kind !== 'no-response' || !this.#cluster.connection.responseMs?.()) return outcome
     return { ...outcome, reason: `${outcome.reason}; Kafka's responses are slow, so give the check a longer timeout` }
   }
 
-  #noted(outcome: NotAnswered): NotAnswered {
+  #noted(outcome: WithoutResponse): WithoutResponse {
     if (outcome.kind === 'unsupported' || outcome.kind === 'refused') this.#onUnserved(outcome.reason)
     return outcome
   }
@@ -316,14 +316,14 @@ export function byLeader(
   return led
 }
 
-function mapAnswer<T, U>(asked: Asked<T>, convert: (value: T) => U): Asked<U> {
-  return asked.kind === 'answered' ? { kind: 'answered', value: convert(asked.value) } : asked
+function mapResponse<T, U>(asked: Asked<T>, convert: (value: T) => U): Asked<U> {
+  return asked.kind === 'responded' ? { kind: 'responded', value: convert(asked.value) } : asked
 }
 
-type NotAnswered = Exclude<Asked<never>, { readonly kind: 'answered' }>
+type WithoutResponse = Exclude<Asked<never>, { readonly kind: 'responded' }>
 
 /** Why there is no answer, by the error code; undefined where there is one. */
-function outcomeOfCode(api: ApiName, errorCode: number, attempted: Attempted): NotAnswered | undefined {
+function outcomeOfCode(api: ApiName, errorCode: number, attempted: Attempted): WithoutResponse | undefined {
   const disposition = dispositionOf(api, errorCode)
   if (disposition === 'ok') return undefined
   const reason = `${api} answered ${kafkaErrorName(errorCode)}`
@@ -332,11 +332,11 @@ function outcomeOfCode(api: ApiName, errorCode: number, attempted: Attempted): N
   if (code === 'UNAUTHORIZED') return { kind: 'forbidden', ...attempted, reason }
   if (code === 'UNSUPPORTED') return { kind: 'unsupported', reason }
   const mayPass = disposition === 'retry-now' || disposition === 'retry-later' || disposition === 'find-again'
-  return { kind: mayPass ? 'unanswered' : 'refused', reason }
+  return { kind: mayPass ? 'no-response' : 'refused', reason }
 }
 
 /** @throws the signal's reason, `CLOSED`, and faults of this library. */
-function outcomeOf(error: unknown, { signal }: Deadline, attempted?: Attempted): NotAnswered {
+function outcomeOf(error: unknown, { signal }: Deadline, attempted?: Attempted): WithoutResponse {
   if (signal?.aborted) throw signal.reason
   if (!isOperatingFailure(error) || isCoordinationError(error, 'CLOSED')) throw error
   const reason = thrownMessage(error)
@@ -347,5 +347,5 @@ function outcomeOf(error: unknown, { signal }: Deadline, attempted?: Attempted):
   if (error instanceof RequestFailure && error.kind === 'authentication' && attempted !== undefined) {
     return { kind: 'forbidden', ...attempted, reason }
   }
-  return { kind: 'unanswered', reason }
+  return { kind: 'no-response', reason }
 }

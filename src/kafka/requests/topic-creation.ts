@@ -7,7 +7,7 @@ import type { ApiResponse, MetadataTopic } from './api-table.js'
 import type { Cluster } from './cluster.js'
 import { type Deadline, requestDeadline } from './deadline.js'
 import { dispositionOf, isInvalidTopicName, kafkaErrorName, refusalError } from './error-table.js'
-import { checkAnswer, OperatingFailure } from './failures.js'
+import { checkResponse, OperatingFailure } from './failures.js'
 import { planReplication } from './replication-plan.js'
 import { retryRequest } from './retry.js'
 
@@ -116,7 +116,7 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
         throw coordinationError('TOPIC', message, { topic: spec.topic })
       }
       // READ includes DESCRIBE, and would be refused next.
-      checkAnswer('Metadata', lookup.errorCode, { ...describe, operation: 'Read' })
+      checkResponse('Metadata', lookup.errorCode, { ...describe, operation: 'Read' })
     }
     if (asked) throw new OperatingFailure('the topic was just created, and not all brokers know it yet')
     if (!spec.create) {
@@ -142,11 +142,12 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
       const { topic, partitions } = spec
       const timeoutMs = cluster.requestTimeoutMs
       const request = { api: 'CreateTopics', topic, partitions, replicationFactor, configs, timeoutMs } as const
-      const answer = await connection.request('seed', 'work', request, options())
+      const response = await connection.request('seed', 'work', request, options())
       // With ZooKeeper only the controller makes topics. With KRaft any broker does, and `controllerId` is a random
       // one.
       const controller = brokers.find(({ id }) => id === controllerId)
-      if (dispositionOf('CreateTopics', answer.errorCode) !== 'find-again' || controller === undefined) return answer
+      if (dispositionOf('CreateTopics', response.errorCode) !== 'find-again' || controller === undefined)
+        return response
       return await connection.request(controller, 'work', request, options())
     }
     const compromises: string[] = []

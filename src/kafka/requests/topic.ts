@@ -11,7 +11,7 @@ import { askAnyBroker } from './any-broker.js'
 import type { Cluster } from './cluster.js'
 import { type Deadline, requestDeadline, withinTime } from './deadline.js'
 import { dispositionOf, refusalError } from './error-table.js'
-import { checkAnswer, isUnserved } from './failures.js'
+import { checkResponse, isUnserved } from './failures.js'
 import type { MissingCodec } from './record-types.js'
 import { retryRequest } from './retry.js'
 import { fewestInSyncOf, findOrCreate, type TopicSpec } from './topic-creation.js'
@@ -44,8 +44,8 @@ export async function ensureTopic(cluster: Cluster, spec: TopicSpec, deadline: D
   if (spec.partitionsAreFixed && partitions !== spec.partitions) {
     throw misfit(spec, 'partitions', String(partitions), String(spec.partitions))
   }
-  const answer = await early
-  const configs = answer?.errorCode === 0 ? answer.configs : await readSettings(cluster, spec.topic, deadline)
+  const response = await early
+  const configs = response?.errorCode === 0 ? response.configs : await readSettings(cluster, spec.topic, deadline)
   if (configs === undefined && spec.needsSettings === true) {
     const resource = `topic '${spec.topic}'`
     const message = `DescribeConfigs on ${resource} is not allowed, so the topic's cleanup.policy cannot be checked; grant DESCRIBE_CONFIGS to this client's principal`
@@ -166,7 +166,7 @@ export async function readSettings(
     const { errorCode, configs } = await askSettings(cluster, topic, deadline)
     const isFinal = dispositionOf('DescribeConfigs', errorCode) === 'permanent'
     if (isFinal && refusalError('DescribeConfigs', errorCode, attempted).code === 'UNAUTHORIZED') return undefined
-    checkAnswer('DescribeConfigs', errorCode, attempted)
+    checkResponse('DescribeConfigs', errorCode, attempted)
     return configs
   }).catch((error: unknown) => {
     if (!isUnserved(error)) throw error

@@ -11,7 +11,7 @@ import { isError, thrownText } from '../../base/thrown.js'
 import type { ApiRequest } from './api-table.js'
 import { batchBytesOf, inBatches, nextSequence, recordCountOf } from './batches.js'
 import type { Cluster } from './cluster.js'
-import type { Answered, CoordinatorKey } from './coordinator.js'
+import type { CoordinatorKey, Responded } from './coordinator.js'
 import type { Deadline } from './deadline.js'
 import {
   dispositionOf,
@@ -26,7 +26,7 @@ import { isOperatingFailure, OperatingFailure, transportError, Unanswered } from
 import { fenceGroups, raiseEpoch } from './late-writes.js'
 import type { LostMarkers } from './lost-markers.js'
 import type { ProducerPair } from './mint.js'
-import { type PartitionBatch, type ProduceOutcome, produceUntilAnswered } from './produce.js'
+import { type PartitionBatch, type ProduceOutcome, produceUntilResponse } from './produce.js'
 import type { Compression, EncodedRecords, ProducedBatch, ProducedRecord } from './record-types.js'
 
 /** Records for one partition, in order. */
@@ -349,7 +349,7 @@ export class Transaction {
     try {
       if (!this.#groups.has(groupId)) {
         this.#begun = true
-        const added: Answered<'AddOffsetsToTxn'> = await coordinators.ask(
+        const added: Responded<'AddOffsetsToTxn'> = await coordinators.ask(
           this.#key,
           'work',
           { api: 'AddOffsetsToTxn', ...identity, groupId },
@@ -357,7 +357,7 @@ export class Transaction {
           attempted,
           deadline,
         )
-        if (added.answerLost) this.#epoch.additionLost = true
+        if (added.responseLost) this.#epoch.additionLost = true
         if (added.disposition === 'fenced') throw fenced(this.#epoch)
         if (added.disposition !== 'ok') {
           const error = refusalError('AddOffsetsToTxn', added.errorCode, attempted)
@@ -365,7 +365,7 @@ export class Transaction {
         }
         this.#groups.add(groupId)
       }
-      const committed: Answered<'TxnOffsetCommit'> = await coordinators.ask(
+      const committed: Responded<'TxnOffsetCommit'> = await coordinators.ask(
         groupKey,
         'work',
         { api: 'TxnOffsetCommit', ...identity, groupId, topics },
@@ -373,7 +373,7 @@ export class Transaction {
         attempted,
         deadline,
       )
-      if (committed.answerLost) this.#taintByWrite(`a response to TxnOffsetCommit for group '${groupId}' was lost`)
+      if (committed.responseLost) this.#taintByWrite(`a response to TxnOffsetCommit for group '${groupId}' was lost`)
       if (committed.disposition === 'fenced') throw fenced(this.#epoch)
       if (committed.disposition === 'check-fence') await this.#askWhetherFenced(committed.errorCode, deadline)
       if (committed.disposition === 'refuse') {
@@ -394,7 +394,7 @@ export class Transaction {
       }
       if (committed.disposition !== 'ok') throw refusalError('TxnOffsetCommit', committed.errorCode, attempted)
     } catch (error) {
-      if (error instanceof Unanswered && error.answerLost) {
+      if (error instanceof Unanswered && error.responseLost) {
         if (this.#groups.has(groupId)) this.#taintByWrite(`TxnOffsetCommit for group '${groupId}' was never answered`)
         else this.#epoch.additionLost = true
       }
@@ -441,7 +441,7 @@ export class Transaction {
     const word = committed ? 'commit' : 'abort'
     const { transactionalId, producerId, producerEpoch } = this.#identity()
     try {
-      const answered: Answered<'EndTxn'> = await coordinators.ask(
+      const responded: Responded<'EndTxn'> = await coordinators.ask(
         this.#key,
         'work',
         { api: 'EndTxn', transactionalId, producerId, producerEpoch, committed },
@@ -449,25 +449,25 @@ export class Transaction {
         attempted,
         deadline,
       )
-      if (answered.answerLost) this.#taint(`a response to EndTxn(${word}) was lost`)
-      if (answered.disposition === 'ok') return
-      if (committed && answered.appliedBefore) {
+      if (responded.responseLost) this.#taint(`a response to EndTxn(${word}) was lost`)
+      if (responded.disposition === 'ok') return
+      if (committed && responded.appliedBefore) {
         throw new TransactionFailure(
           { kind: 'commit-unknown' },
-          `The response to the commit (EndTxn) of '${this.#epoch.transactionalId}' was lost, and the retry failed with ${kafkaErrorName(answered.errorCode)}: it may or may not be committed, so check before you write the records again`,
+          `The response to the commit (EndTxn) of '${this.#epoch.transactionalId}' was lost, and the retry failed with ${kafkaErrorName(responded.errorCode)}: it may or may not be committed, so check before you write the records again`,
         )
       }
-      if (answered.disposition === 'fenced') throw fenced(this.#epoch)
+      if (responded.disposition === 'fenced') throw fenced(this.#epoch)
       // 48: the coordinator has no open transaction of this epoch, so a late copy of something ended it, or nothing was
       // ever added.
       if (committed || this.#enlistedAt.size > 0 || this.#groups.size > 0) {
-        this.#taint(`EndTxn(${word}) answered ${kafkaErrorName(answered.errorCode)}`)
+        this.#taint(`EndTxn(${word}) answered ${kafkaErrorName(responded.errorCode)}`)
       }
       if (!committed) return
-      throw refusalError('EndTxn', answered.errorCode, attempted)
+      throw refusalError('EndTxn', responded.errorCode, attempted)
     } catch (error) {
       if (error instanceof Unanswered) {
-        if (error.answerLost) this.#taint(`EndTxn(${word}) was never answered`)
+        if (error.responseLost) this.#taint(`EndTxn(${word}) was never answered`)
         if (committed && error.mayBeApplied) {
           throw new TransactionFailure(
             { kind: 'commit-unknown' },
@@ -502,13 +502,13 @@ export class Transaction {
     const missing = entries.filter(({ topic, partition }) => this.enlistedAt(topic, partition) === undefined)
     if (missing.length === 0) return
     const sentAt = instantOf(this.#cluster.runtime)
-    const answered = await this.#addPartitions(missing, deadline)
-    if (answered.disposition === 'ok') {
+    const responded = await this.#addPartitions(missing, deadline)
+    if (responded.disposition === 'ok') {
       for (const { topic, partition } of missing) this.#enlistedAt.set(nameOf(topic, partition), sentAt)
       return
     }
-    if (answered.disposition === 'fenced') throw fenced(this.#epoch)
-    const refusals = answered.response.topics.flatMap(({ topic, partitions }) =>
+    if (responded.disposition === 'fenced') throw fenced(this.#epoch)
+    const refusals = responded.response.topics.flatMap(({ topic, partitions }) =>
       partitions
         .filter(({ errorCode }) => dispositionOf('AddPartitionsToTxn', errorCode) === 'refuse')
         .map(({ partition, errorCode }) => ({
@@ -524,7 +524,7 @@ export class Transaction {
       throw refused(refusals)
     }
     throw asFailure(
-      refusalError('AddPartitionsToTxn', answered.errorCode, {
+      refusalError('AddPartitionsToTxn', responded.errorCode, {
         operation: 'Write',
         resource: `transactional id '${this.#epoch.transactionalId}'`,
       }),
@@ -534,7 +534,7 @@ export class Transaction {
   async #addPartitions(
     entries: readonly { readonly topic: string; readonly partition: number }[],
     deadline: Deadline,
-  ): Promise<Answered<'AddPartitionsToTxn'>> {
+  ): Promise<Responded<'AddPartitionsToTxn'>> {
     const byTopic = new Map<string, { topic: string; partitions: number[] }>()
     for (const { topic, partition } of entries) {
       const known = byTopic.get(topic)
@@ -545,7 +545,7 @@ export class Transaction {
     const wasBegun = this.#begun
     this.#begun = true
     try {
-      const answered = await this.#cluster.coordinators.ask<'AddPartitionsToTxn'>(
+      const responded = await this.#cluster.coordinators.ask<'AddPartitionsToTxn'>(
         this.#key,
         'work',
         { api: 'AddPartitionsToTxn', transactionalId, producerId, producerEpoch, topics: [...byTopic.values()] },
@@ -553,10 +553,10 @@ export class Transaction {
         { operation: 'Write', resource: `transactional id '${this.#epoch.transactionalId}'` },
         deadline,
       )
-      if (answered.answerLost) this.#epoch.additionLost = true
-      return answered
+      if (responded.responseLost) this.#epoch.additionLost = true
+      return responded
     } catch (error) {
-      if (error instanceof Unanswered && error.answerLost) this.#epoch.additionLost = true
+      if (error instanceof Unanswered && error.responseLost) this.#epoch.additionLost = true
       // A request that never reached the coordinator has opened no transaction there.
       if (error instanceof Unanswered && !error.mayBeApplied) this.#begun = wasBegun
       throw asFailure(error)
@@ -591,7 +591,7 @@ export class Transaction {
     meanwhile: () => void,
   ): Promise<readonly ProduceOutcome[]> {
     const send = (again: readonly PartitionBatch[]): Promise<readonly ProduceOutcome[]> =>
-      produceUntilAnswered(this.#cluster, this.#epoch.transactionalId, again, deadline, meanwhile).catch(
+      produceUntilResponse(this.#cluster, this.#epoch.transactionalId, again, deadline, meanwhile).catch(
         (error: unknown) => {
           this.#taintByWrite('a Produce request was abandoned')
           throw asFailure(error)
@@ -618,7 +618,7 @@ export class Transaction {
       if (outcome.kind === 'fenced') throw fenced(this.#epoch)
     }
     for (const outcome of outcomes) {
-      if (outcome.kind === 'unanswered')
+      if (outcome.kind === 'no-response')
         throw new TransactionFailure({ kind: 'failed' }, outcome.message, outcome.cause)
       if (outcome.kind === 'permanent') throw asFailure(outcome.error)
       if (outcome.kind === 'check-fence') {
@@ -667,9 +667,10 @@ export class Transaction {
     const name = nameOf(topic, partition)
     if (outcome.kind === 'appended') this.#epoch.lastBatchOffsets.set(name, outcome.baseOffset)
     else if (outcome.kind === 'refused') {
-      if (outcome.answerLost) this.#taintByWrite(`a response to Produce to ${name} was lost, and the retry was refused`)
+      if (outcome.responseLost)
+        this.#taintByWrite(`a response to Produce to ${name} was lost, and the retry was refused`)
       this.#epoch.sequences.set(name, batch.baseSequence)
-    } else if (outcome.kind === 'unanswered') {
+    } else if (outcome.kind === 'no-response') {
       if (outcome.mayBeAppended) this.#taintByWrite(`Produce to ${name} was never answered`)
       else this.#epoch.sequences.set(name, batch.baseSequence)
     } else if (outcome.kind === 'permanent' || outcome.kind === 'check-fence') {
@@ -686,8 +687,8 @@ export class Transaction {
     if (enlisted.length === 0) {
       throw new TransactionFailure({ kind: 'failed' }, `The transaction failed with ${kafkaErrorName(errorCode)}`)
     }
-    const answered = await this.#addPartitions(enlisted, deadline)
-    if (answered.disposition === 'fenced') throw fenced(this.#epoch)
+    const responded = await this.#addPartitions(enlisted, deadline)
+    if (responded.disposition === 'fenced') throw fenced(this.#epoch)
   }
 
   #identity(): { transactionalId: string } & ProducerPair {
@@ -844,6 +845,9 @@ export function asFailure(error: unknown): Error {
  * After an answer that was lost, a late copy of the large batch may still be appended: its sequence numbers must carry
  * nothing else (I9, unknown outcome).
  */
-function mayBeSplit({ errorCode, answerLost }: Extract<ProduceOutcome, { kind: 'refused' }>, records: number): boolean {
-  return isTooLarge(errorCode) && !answerLost && records > 1
+function mayBeSplit(
+  { errorCode, responseLost }: Extract<ProduceOutcome, { kind: 'refused' }>,
+  records: number,
+): boolean {
+  return isTooLarge(errorCode) && !responseLost && records > 1
 }

@@ -16,7 +16,7 @@ export interface QueueEntry {
   readonly apiName: string
   readonly apiVersion: number
   readonly correlationId: number
-  readonly resolve: (answer: { readonly payload: Buffer }) => void
+  readonly resolve: (response: { readonly payload: Buffer }) => void
   readonly reject: (error: Error) => void
 }
 
@@ -34,7 +34,7 @@ export interface KafkajsRequestQueue {
     readonly requestTimeout: number | null
     readonly sendRequest: () => void
   }): void
-  fulfillRequest(answer: { readonly correlationId: number; readonly payload: Buffer; readonly size: number }): void
+  fulfillRequest(response: { readonly correlationId: number; readonly payload: Buffer; readonly size: number }): void
   rejectAll(error: Error): void
   destroy(): void
 }

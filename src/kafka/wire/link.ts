@@ -39,7 +39,7 @@ export interface Sending {
   /** Called with the frame's bytes about to be handed to the socket. */
   readonly onWrite: () => void
   /** The answer's bytes behind its correlation id. They are valid only during the call. */
-  readonly onAnswer: (payload: Buffer) => void
+  readonly onResponse: (payload: Buffer) => void
 }
 
 export interface LinkObserver {
@@ -183,7 +183,7 @@ export class Link {
     return this.#connected().nextCorrelationId()
   }
 
-  /** Writes `frame` in this very call. Its answer, if any comes, goes to `sending.onAnswer`. */
+  /** Writes `frame` in this very call. Its answer, if any comes, goes to `sending.onResponse`. */
   send(frame: readonly Uint8Array[], correlationId: number, sending: Sending): void {
     const { apiKey, apiName, apiVersion } = sending
     const socket = this.#socket
@@ -195,7 +195,7 @@ export class Link {
         apiVersion,
         correlationId,
         resolve: ({ payload }) => {
-          if (this.#downBecause === undefined) sending.onAnswer(payload)
+          if (this.#downBecause === undefined) sending.onResponse(payload)
         },
         reject: (error) => this.#fail(error),
       },

@@ -26,10 +26,10 @@ export function guardLogIn(connection: KafkajsConnection): void {
   connection.send = async (request) => {
     const bytes = await request.request?.encode()
     hideCredentials('sasl token', /auth=Bearer ([!-~]+)/.exec(String(bytes?.buffer))?.[1])
-    const answer = await send.call(connection, request)
-    const reason = answer?.authBytes?.toString('utf8', sizeBytes, longestReasonBytes)
+    const response = await send.call(connection, request)
+    const reason = response?.authBytes?.toString('utf8', sizeBytes, longestReasonBytes)
     if (reason) throw new Error(`the OAuth token was refused: ${reason}`)
-    return answer
+    return response
   }
 }
 

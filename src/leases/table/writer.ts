@@ -53,7 +53,7 @@ export class StoreWriter {
 
   /** A fresh deadline for a step that several callers share, so that one caller's timeout cannot fail the others. */
   deadline(): Deadline {
-    const rest = { answersUntil: Number.POSITIVE_INFINITY, signal: this.#closed }
+    const rest = { responsesUntil: Number.POSITIVE_INFINITY, signal: this.#closed }
     return this.#services.firstReads.deadline(this.#timeoutMs, rest)
   }
 

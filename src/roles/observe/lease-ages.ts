@@ -164,16 +164,16 @@ export class LeaseAges {
 }
 
 function sampleOf({ role, lease }: RoleState, lookup: TransactionLookup): Sample | undefined {
-  const { found, startTimeMs, answeredAt } = lookup
+  const { found, startTimeMs, respondedAt } = lookup
   // Before Kafka 4.1 an epoch bump keeps the start, so only the state shows the bump.
   if (lease?.kind !== 'lease' || !found || startTimeMs < 0n || lookup.state === 'Empty') return undefined
   const { appendTime, lengthMs, receivedAt } = lease
-  if (appendTime === undefined || receivedAt > answeredAt) return undefined
-  return { role, lookup, startedAt: Number(startTimeMs), answeredAt, appendedAt: Number(appendTime), lengthMs }
+  if (appendTime === undefined || receivedAt > respondedAt) return undefined
+  return { role, lookup, startedAt: Number(startTimeMs), respondedAt, appendedAt: Number(appendTime), lengthMs }
 }
 
 function waitMsFor(samples: readonly Sample[]): number {
-  return probeWaitMs(samples.reduce((most, { lookup }) => Math.max(most, lookup.answeredAt - lookup.sentAt), 0))
+  return probeWaitMs(samples.reduce((most, { lookup }) => Math.max(most, lookup.respondedAt - lookup.sentAt), 0))
 }
 
 function noBounds(error: unknown): ClockBounds {
@@ -210,7 +210,7 @@ async function probe(cluster: Cluster, measurement: Measurement, times: readonly
     Promise.all([...durations].map(list)),
     connection.request(node, 'clock', { api: 'DescribeTransactions', transactionalIds: [role] }, options),
   ])
-  const answeredAt = runtime.monotonicNow()
+  const respondedAt = runtime.monotonicNow()
   const [described] = transactions
   const isSameId = described?.errorCode === 0 && described.producerId === producerId
   if (!isSameId || described.startTimeMs < before || lists.some(({ isBumped }) => isBumped)) {
@@ -222,9 +222,9 @@ async function probe(cluster: Cluster, measurement: Measurement, times: readonly
   }
   const after = Number(described.startTimeMs)
   let { least, most } = measurement.bounds
-  if (after > before) least = Math.max(least, after - answeredAt)
+  if (after > before) least = Math.max(least, after - respondedAt)
   for (const { longerThanMs, isListed } of lists) {
-    if (isListed) least = Math.max(least, before + longerThanMs - answeredAt)
+    if (isListed) least = Math.max(least, before + longerThanMs - respondedAt)
     // Kafka's clock counts whole milliseconds.
     else most = Math.min(most, after + longerThanMs + 1 - sentAt)
   }

@@ -209,7 +209,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
 
   /** A deadline for waiting, not for requests: one that times out resets its channel, which others share. */
   #within(ms: number): Deadline {
-    return this.#services.firstReads.deadline(ms, { answersUntil: Number.POSITIVE_INFINITY, signal: this.#signal })
+    return this.#services.firstReads.deadline(ms, { responsesUntil: Number.POSITIVE_INFINITY, signal: this.#signal })
   }
 
   /** Called in the tick in which records of the role were folded. */

@@ -39,7 +39,7 @@ export async function deposeHolder(
     // There is nobody to depose, and a mint would make the next challenger wait for a stranger.
     if (status.state === 'vacant' && isExplained) return status
     if (only !== undefined && status.token?.equals(only) !== true) return status
-    const pair = await mintUntilAnswered(services, role, deadline)
+    const pair = await mintUntilResponse(services, role, deadline)
     // Undefined: another member minted in between. That deposed the holder as well, and the next lease is that
     // member's.
     if (pair !== undefined) await vacateDeposed(services, log, role, pair)
@@ -51,7 +51,7 @@ export async function deposeHolder(
 }
 
 /** Deposes whoever holds the role, by two mints. Undefined = somebody else minted after the first one. */
-export async function mintUntilAnswered(
+export async function mintUntilResponse(
   services: Services,
   role: Role,
   deadline: Deadline,
@@ -110,7 +110,7 @@ async function mintInTurn(
 export function untilVacant({ cluster, settings }: Services): Deadline {
   return {
     ...cluster.deadline(2),
-    answersUntil: Number.POSITIVE_INFINITY,
+    responsesUntil: Number.POSITIVE_INFINITY,
     replicationTimeoutMs: replicationTimeoutMs(settings, settings.policy),
   }
 }

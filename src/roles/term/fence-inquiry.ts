@@ -35,7 +35,7 @@ export async function inquireFence(
   const timer = runtime.setTimer(longestInquiryMs, () => timeout.abort())
   const deadline = {
     expiresAt: runtime.monotonicNow() + longestInquiryMs,
-    answersUntil: Number.POSITIVE_INFINITY,
+    responsesUntil: Number.POSITIVE_INFINITY,
     signal: timeout.signal,
   }
   const inquire = async (): Promise<CoordinationError> => {

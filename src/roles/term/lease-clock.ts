@@ -102,7 +102,7 @@ export class LeaseClock {
    * Until when an answer to such a write is waited for. The transaction can then still be aborted and the lease
    * renewed.
    */
-  get answersDeadline(): number {
+  get responseDeadline(): number {
     return (this.budgetDeadline + this.deadline) / 2
   }
 

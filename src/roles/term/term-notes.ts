@@ -33,7 +33,7 @@ export function termNotes(
 ): TermNotes {
   const { lastSendWithNote } = producer
   const soon = (): Deadline =>
-    firstReads.deadline(3 * settings.requestTimeoutMs, { answersUntil: Number.POSITIVE_INFINITY, signal })
+    firstReads.deadline(3 * settings.requestTimeoutMs, { responsesUntil: Number.POSITIVE_INFINITY, signal })
   return {
     async read() {
       const table = await notes.open(role, signal)

@@ -15,9 +15,9 @@ import { code } from '../memory/codes.js'
 import type { ServedName, ServedRequest, ServedResponse, ServingCluster } from '../memory/served.js'
 import { FrameSplitter } from './frame-splitter.js'
 import type { DevBrokerLogger } from './log.js'
-import { answerFrame, apiVersionsKey, type RequestStart, readBody, readStart } from './request-header.js'
+import { apiVersionsKey, type RequestStart, readBody, readStart, responseFrame } from './request-header.js'
 import { servedApis } from './served-apis.js'
-import { NoAnswer, type ServedApi } from './server-codec.js'
+import { NoResponse, type ServedApi } from './server-codec.js'
 
 /** The broker that the client is connected to. */
 export interface ConversationSite {
@@ -41,9 +41,9 @@ export async function converse(socket: Socket, site: ConversationSite): Promise<
     for await (const chunk of socket) {
       frames.push(chunk)
       for (let frame = frames.next(); frame !== undefined; frame = frames.next()) {
-        const answer = await answerTo(frame, site)
+        const response = await responseTo(frame, site)
         if (socket.destroyed) return
-        if (answer !== undefined && !socket.write(answer)) await drained(socket)
+        if (response !== undefined && !socket.write(response)) await drained(socket)
       }
     }
   } catch (error) {
@@ -55,28 +55,28 @@ export async function converse(socket: Socket, site: ConversationSite): Promise<
 }
 
 /** The answer's frame; undefined where there is none. Rejects where the connection must end. */
-async function answerTo(frame: Buffer, site: ConversationSite): Promise<Buffer | undefined> {
+async function responseTo(frame: Buffer, site: ConversationSite): Promise<Buffer | undefined> {
   const { nodeId, cluster, advertised } = site
   const start = readStart(frame)
   const { apiKey, version } = start
   const api = apis.get(apiKey)
-  if (api === undefined) throw new NoAnswer('close', `API ${apiKey} version ${version} is not served; use Kafka`)
+  if (api === undefined) throw new NoResponse('close', `API ${apiKey} version ${version} is not served; use Kafka`)
   if (version < api.minVersion || version > api.maxVersion) {
     if (apiKey === apiVersionsKey) return unknownApiVersions(start)
     const served = `${api.minVersion} to ${api.maxVersion}`
-    throw new NoAnswer('close', `${api.name} ${version} is not served, only versions ${served}; use Kafka`)
+    throw new NoResponse('close', `${api.name} ${version} is not served, only versions ${served}; use Kafka`)
   }
   const { clientId, fields } = readBody(start, api)
   const ask = async <A extends ServedName>(request: ServedRequest<A>): Promise<ServedResponse<A>> => {
     const outcome = await cluster.serve<A>(nodeId, request, { version, clientId })
-    if (outcome.kind === 'answer') return outcome.response
-    throw new NoAnswer(outcome.kind)
+    if (outcome.kind === 'response') return outcome.response
+    throw new NoResponse(outcome.kind)
   }
   try {
     const writeBody = await api.handle(fields, { ask, version, clientId, advertised })
-    return answerFrame(start, version >= api.flexibleFrom, writeBody)
+    return responseFrame(start, version >= api.flexibleFrom, writeBody)
   } catch (error) {
-    if (error instanceof NoAnswer && error.kind === 'silence') return undefined
+    if (error instanceof NoResponse && error.kind === 'silence') return undefined
     if (error instanceof MalformedError) throw new MalformedError(`${api.name} ${version}: ${error.message}`)
     throw error
   }
@@ -87,7 +87,7 @@ async function answerTo(frame: Buffer, site: ConversationSite): Promise<Buffer |
  * client can retry (KIP-511).
  */
 function unknownApiVersions(start: RequestStart): Buffer {
-  return answerFrame(start, false, (fields) => {
+  return responseFrame(start, false, (fields) => {
     fields.int16(code.unsupportedVersion).array(servedApis, (range, { apiKey, minVersion, maxVersion }) => {
       range.int16(apiKey).int16(minVersion).int16(maxVersion)
     })
@@ -110,7 +110,7 @@ function drained(socket: Socket): Promise<void> {
 
 /** What the log should say of the error; undefined if the client has gone or a test closed the connection. */
 function reasonOf(error: unknown): string | undefined {
-  if (error instanceof NoAnswer) return error.reason
+  if (error instanceof NoResponse) return error.reason
   if (error instanceof MalformedError) return `malformed: ${error.message}`
   const errno: unknown = isError(error) && 'code' in error ? error.code : undefined
   if (errno === 'ECONNRESET' || errno === 'EPIPE' || errno === 'ERR_STREAM_PREMATURE_CLOSE') return undefined

@@ -39,7 +39,7 @@ export function readBody(
 }
 
 /** A whole answer, its size in front. */
-export function answerFrame(
+export function responseFrame(
   { apiKey, correlationId }: Pick<RequestStart, 'apiKey' | 'correlationId'>,
   isFlexible: boolean,
   writeBody: (fields: FieldWriter) => void,

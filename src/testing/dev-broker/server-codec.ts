@@ -7,7 +7,7 @@ import type { ApiRange, Node } from '../../kafka/requests/api-table.js'
 import type { FieldReader, FieldWriter, TaggedField } from '../../kafka/wire/bytes/fields.js'
 import type { ServedName, ServedRequest, ServedResponse } from '../memory/served.js'
 
-/** Sends one request to the cluster. Rejects with `NoAnswer` if the cluster gives no answer. */
+/** Sends one request to the cluster. Rejects with `NoResponse` if the cluster gives no answer. */
 export type Ask = <A extends ServedName>(request: ServedRequest<A>) => Promise<ServedResponse<A>>
 
 export interface Site {
@@ -20,7 +20,7 @@ export interface Site {
 }
 
 /** Thrown when a request gets no answer, or when its connection is to be closed. */
-export class NoAnswer extends Error {
+export class NoResponse extends Error {
   override readonly name = 'NoAnswer'
   readonly kind: 'silence' | 'close'
   /** Why the connection is closed, for the log. */
@@ -58,7 +58,7 @@ export type RelayedCodec<A extends ServedName> = Omit<ServerCodec<ServedRequest<
 export interface ServedApi extends Range {
   /**
    * Serves the request in `fields`; resolves with what writes the answer's body. Rejects with `MalformedError` before
-   * the cluster is asked, or with `NoAnswer`.
+   * the cluster is asked, or with `NoResponse`.
    */
   readonly handle: (fields: FieldReader, site: Site) => Promise<(fields: FieldWriter) => void>
 }
@@ -85,13 +85,13 @@ export function relayedApi<A extends ServedName>(codec: RelayedCodec<A>): Served
 }
 
 /** Serves the parts of a request one after the other. */
-export async function inTurn<Part, Answer>(
+export async function inTurn<Part, Reply>(
   parts: readonly Part[],
-  serve: (part: Part) => Promise<Answer>,
-): Promise<Answer[]> {
-  const answers: Answer[] = []
-  for (const part of parts) answers.push(await serve(part))
-  return answers
+  serve: (part: Part) => Promise<Reply>,
+): Promise<Reply[]> {
+  const responses: Reply[] = []
+  for (const part of parts) responses.push(await serve(part))
+  return responses
 }
 
 /** The delay that the broker asks of a client, in ms: always 0, because there are no quotas. */

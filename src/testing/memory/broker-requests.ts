@@ -93,15 +93,15 @@ export function requestHandlers(parts: MemoryClusterParts): RequestHandlers {
       bindings: [],
     }),
     CreateTopics: (_, request) => {
-      const answer = parts.topics.create(request)
-      if (answer.errorCode === code.none) parts.brokers.place(request.topic)
-      return answer
+      const response = parts.topics.create(request)
+      if (response.errorCode === code.none) parts.brokers.place(request.topic)
+      return response
     },
     DeleteTopics: (_, { topic }) => ({ errorCode: deleteTopic(parts, topic) }),
     CreatePartitions: (_, { topic, count }) => {
-      const answer = parts.topics.grow(topic, count)
-      if (answer.errorCode === code.none) parts.brokers.place(topic)
-      return answer
+      const response = parts.topics.grow(topic, count)
+      if (response.errorCode === code.none) parts.brokers.place(topic)
+      return response
     },
     DeleteRecords: (nodeId, request) => deleteRecords(parts, nodeId, request),
     DescribeConfigs: (_, { topic }) => {

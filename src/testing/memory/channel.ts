@@ -199,7 +199,7 @@ class Wire {
   readonly #options: MemoryConnectionOptions
   readonly #onLost: () => void
   readonly #requests = new Ordered()
-  readonly #answers = new Ordered()
+  readonly #responses = new Ordered()
   /** The broker serves one request of a connection at a time. */
   #served: Promise<void> = Promise.resolve()
   #isClosed = false
@@ -215,21 +215,21 @@ class Wire {
     this.#isClosed = true
   }
 
-  send(request: ServedRequest, onAnswer: (response: ServedResponse) => void): void {
+  send(request: ServedRequest, onResponse: (response: ServedResponse) => void): void {
     this.#carry('toBroker', request.api, this.#requests, () => {
-      this.#served = this.#served.then(() => this.#serve(request, onAnswer))
+      this.#served = this.#served.then(() => this.#serve(request, onResponse))
     })
   }
 
-  async #serve(request: ServedRequest, onAnswer: (response: ServedResponse) => void): Promise<void> {
+  async #serve(request: ServedRequest, onResponse: (response: ServedResponse) => void): Promise<void> {
     const { cluster, network } = this.#options
     const { version } = seamVersions[request.api as ApiName]
     const outcome: ServedOutcome = await cluster.serve(this.#nodeId, request, { version, clientId: null })
     if (outcome.kind === 'close') this.#break()
-    if (outcome.kind !== 'answer') return
-    this.#carry('toClient', request.api, this.#answers, () =>
+    if (outcome.kind !== 'response') return
+    this.#carry('toClient', request.api, this.#responses, () =>
       network.enter(() => {
-        if (!this.#isClosed) onAnswer(outcome.response)
+        if (!this.#isClosed) onResponse(outcome.response)
       }),
     )
   }

@@ -293,10 +293,10 @@ export class MemoryCluster implements ServingCluster {
     } as const
     const nodeId = this.#coordinators.partitionOf(transactionalId).leaderId
     const { version } = seamVersions.InitProducerId
-    const answer = await this.#coordinators.initProducerId(nodeId, request, version)
-    const isFinished = answer.errorCode !== code.concurrentTransactions
+    const response = await this.#coordinators.initProducerId(nodeId, request, version)
+    const isFinished = response.errorCode !== code.concurrentTransactions
     const { errorCode, ...pair } = isFinished
-      ? answer
+      ? response
       : await this.#coordinators.initProducerId(nodeId, request, version)
     if (errorCode !== code.none) throw new Error(`InitProducerId of '${transactionalId}' answered ${errorCode}`)
     return pair
@@ -459,25 +459,25 @@ export class MemoryCluster implements ServingCluster {
     request: ServedRequest<A>,
     { version, clientId }: { readonly version: number; readonly clientId: string | null },
   ): Promise<ServedOutcome<A>> {
-    const answer = (response: ServedResponse<A>): ServedOutcome<A> =>
-      this.accepts(nodeId) ? { kind: 'answer', response } : { kind: 'close' }
+    const respond = (response: ServedResponse<A>): ServedOutcome<A> =>
+      this.accepts(nodeId) ? { kind: 'response', response } : { kind: 'close' }
     if (!this.accepts(nodeId)) return { kind: 'close' }
     const fault = this.#faultRules.faultOf({ nodeId, request: request as ServedRequest, version, clientId })
     if (fault?.do === 'drop') return { kind: 'silence' }
     if (fault?.do === 'cut') return { kind: 'close' }
-    if (fault?.do === 'answer') return answer(refusalOf(request, fault.errorCode))
+    if (fault?.do === 'answer') return respond(refusalOf(request, fault.errorCode))
     if (fault?.do === 'delay') await this.#after(fault.ms)
     if (this.#brokers.paused(nodeId) !== undefined) await this.#untilResumed(nodeId)
     if (!this.accepts(nodeId)) return { kind: 'close' }
-    const response = await this.#answer(nodeId, request, version)
+    const response = await this.#respond(nodeId, request, version)
     if (fault?.do === 'dropAnswer') return { kind: 'silence' }
     if (fault?.do === 'cutAnswer') return { kind: 'close' }
     if (fault?.do === 'delayAnswer') await this.#after(fault.ms)
     if (this.#brokers.paused(nodeId) !== undefined) await this.#untilResumed(nodeId)
-    return answer(response)
+    return respond(response)
   }
 
-  async #answer<A extends ServedName>(nodeId: number, request: ServedRequest<A>, version: number) {
+  async #respond<A extends ServedName>(nodeId: number, request: ServedRequest<A>, version: number) {
     return await (this.#handlers[request.api] as RequestHandler<A>)(nodeId, request, version)
   }
 

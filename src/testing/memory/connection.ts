@@ -162,11 +162,11 @@ class LinkConnection extends MemoryConnection {
     request: ApiRequest<A> & { readonly api: A },
     options: RequestOptions,
   ): Promise<ApiResponse<A>> {
-    const answer = super.request<A>(node, channel, request, options)
+    const response = super.request<A>(node, channel, request, options)
     const asked: ApiRequest<ApiName> = request
-    if (asked.api !== 'Fetch' || asked.minBytes === 0 || asked.maxWaitMs === 0) return answer
+    if (asked.api !== 'Fetch' || asked.minBytes === 0 || asked.maxWaitMs === 0) return response
     // Answers arrive without a turn of the event loop, so a poll that reads a long log would block it.
-    return answer.then((response) =>
+    return response.then((response) =>
       isFarBehind(response as ApiResponse<'Fetch'>) ? sleep(this.#runtime, 0).then(() => response) : response,
     )
   }

@@ -20,9 +20,9 @@ interface JoinedMember {
   /** Whether the member has sent its SyncGroup in this generation. */
   hasSynced: boolean
   /** Answers the member's JoinGroup, while that waits for other members. */
-  answerJoin: ((answer: Joined) => void) | undefined
+  respondToJoin: ((response: Joined) => void) | undefined
   /** Answers the member's SyncGroup, while that waits for the leader. */
-  answerSync: ((answer: Synced) => void) | undefined
+  respondToSync: ((response: Synced) => void) | undefined
   /** Removes the member after its session timeout; undefined while the member waits for an answer. */
   session: Timer | undefined
 }
@@ -110,13 +110,13 @@ export class ConsumerGroup {
       this.#restartSession(member)
       return { errorCode: code.none, assignment: member.assignment }
     }
-    member.answerSync?.({ errorCode: code.rebalanceInProgress, assignment: nothing })
+    member.respondToSync?.({ errorCode: code.rebalanceInProgress, assignment: nothing })
     member.session?.cancel()
-    const answer = new Promise<Synced>((resolve) => {
-      member.answerSync = resolve
+    const response = new Promise<Synced>((resolve) => {
+      member.respondToSync = resolve
     })
     if (member.memberId === this.#leaderId) this.#assign(request.assignments)
-    return answer
+    return response
   }
 
   heartbeat(from: GroupMember): number {
@@ -171,10 +171,10 @@ export class ConsumerGroup {
     this.#timeout?.cancel()
     for (const timer of this.#promisedIds.values()) timer.cancel()
     this.#promisedIds.clear()
-    for (const { memberId, session, answerJoin, answerSync } of this.#members.values()) {
+    for (const { memberId, session, respondToJoin, respondToSync } of this.#members.values()) {
       session?.cancel()
-      answerJoin?.(unjoined(memberId, code.notCoordinator))
-      answerSync?.({ errorCode: code.notCoordinator, assignment: nothing })
+      respondToJoin?.(unjoined(memberId, code.notCoordinator))
+      respondToSync?.({ errorCode: code.notCoordinator, assignment: nothing })
     }
     const { generationId, protocolName, leaderId, members } = this.#persisted
     this.#generationId = generationId
@@ -223,13 +223,13 @@ export class ConsumerGroup {
 
   /** Begins a rebalance and answers the member when the next generation begins. */
   #joinNextGeneration(member: JoinedMember): Promise<Joined> {
-    member.answerJoin?.(unjoined(member.memberId, code.rebalanceInProgress))
+    member.respondToJoin?.(unjoined(member.memberId, code.rebalanceInProgress))
     member.session?.cancel()
-    const answer = new Promise<Joined>((resolve) => {
-      member.answerJoin = resolve
+    const response = new Promise<Joined>((resolve) => {
+      member.respondToJoin = resolve
     })
     this.#rebalance()
-    return answer
+    return response
   }
 
   /** Asks all members to join again, and begins the next generation once they have. */
@@ -237,19 +237,19 @@ export class ConsumerGroup {
     if (this.#state !== 'PreparingRebalance') {
       this.#state = 'PreparingRebalance'
       for (const member of this.#members.values()) {
-        const { answerSync } = member
+        const { respondToSync } = member
         member.assignment = nothing
-        member.answerSync = undefined
-        if (answerSync === undefined) continue
-        answerSync({ errorCode: code.rebalanceInProgress, assignment: nothing })
+        member.respondToSync = undefined
+        if (respondToSync === undefined) continue
+        respondToSync({ errorCode: code.rebalanceInProgress, assignment: nothing })
         this.#restartSession(member)
       }
       this.#endWithin(() => {
-        this.#drop(({ answerJoin }) => answerJoin === undefined)
+        this.#drop(({ respondToJoin }) => respondToJoin === undefined)
         this.#nextGeneration()
       })
     }
-    const isWhole = [...this.#members.values()].every(({ answerJoin }) => answerJoin !== undefined)
+    const isWhole = [...this.#members.values()].every(({ respondToJoin }) => respondToJoin !== undefined)
     if (isWhole && this.#promisedIds.size === 0) this.#nextGeneration()
   }
 
@@ -267,11 +267,11 @@ export class ConsumerGroup {
     this.#protocolName = this.#preferredProtocol()
     if (!this.#members.has(this.#leaderId)) this.#leaderId = [...this.#members.keys()][0] ?? ''
     for (const member of this.#members.values()) {
-      const { answerJoin } = member
-      member.answerJoin = undefined
+      const { respondToJoin } = member
+      member.respondToJoin = undefined
       member.hasSynced = false
       this.#restartSession(member)
-      answerJoin?.(this.#generationFor(member))
+      respondToJoin?.(this.#generationFor(member))
     }
     this.#endWithin(() => {
       this.#drop(({ hasSynced }) => !hasSynced)
@@ -283,12 +283,12 @@ export class ConsumerGroup {
   #assign(assignments: ServedRequest<'SyncGroup'>['assignments']): void {
     this.#state = 'Stable'
     for (const member of this.#members.values()) {
-      const { memberId, answerSync } = member
+      const { memberId, respondToSync } = member
       member.assignment = assignments.find((one) => one.memberId === memberId)?.assignment ?? nothing
-      member.answerSync = undefined
-      if (answerSync === undefined) continue
+      member.respondToSync = undefined
+      if (respondToSync === undefined) continue
       this.#restartSession(member)
-      answerSync({ errorCode: code.none, assignment: member.assignment })
+      respondToSync({ errorCode: code.none, assignment: member.assignment })
     }
     this.#persist()
   }
@@ -348,7 +348,7 @@ export class ConsumerGroup {
   /** Restarts the member's session timeout, unless the member waits for an answer. */
   #restartSession(member: JoinedMember): void {
     member.session?.cancel()
-    if (member.answerJoin !== undefined || member.answerSync !== undefined) return
+    if (member.respondToJoin !== undefined || member.respondToSync !== undefined) return
     member.session = this.#runtime.setTimer(member.joinRequest.sessionTimeoutMs, () => this.#remove(member.memberId))
   }
 
@@ -359,11 +359,11 @@ export class ConsumerGroup {
 
   #drop(isGone: (member: JoinedMember) => boolean): void {
     for (const member of [...this.#members.values()].filter(isGone)) {
-      const { memberId, session, answerJoin, answerSync } = member
+      const { memberId, session, respondToJoin, respondToSync } = member
       this.#members.delete(memberId)
       session?.cancel()
-      answerJoin?.(unjoined(memberId, code.unknownMemberId))
-      answerSync?.({ errorCode: code.unknownMemberId, assignment: nothing })
+      respondToJoin?.(unjoined(memberId, code.unknownMemberId))
+      respondToSync?.({ errorCode: code.unknownMemberId, assignment: nothing })
     }
   }
 
@@ -381,8 +381,8 @@ function newMember(memberId: string, joinRequest: Joining): JoinedMember {
     joinRequest,
     assignment: nothing,
     hasSynced: false,
-    answerJoin: undefined,
-    answerSync: undefined,
+    respondToJoin: undefined,
+    respondToSync: undefined,
     session: undefined,
   }
 }

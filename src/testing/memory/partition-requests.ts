@@ -37,7 +37,10 @@ export async function produce(
   const { transactionalId, acks, timeoutMs } = request
   const waits: Promise<void>[] = []
   const topics = ofEachPartition(request.topics, ({ partition, batch }, topic) => {
-    const answer: { -readonly [K in keyof ProducedPartition]: ProducedPartition[K] } = unproduced(partition, code.none)
+    const response: { -readonly [K in keyof ProducedPartition]: ProducedPartition[K] } = unproduced(
+      partition,
+      code.none,
+    )
     const found = services.topics.partition(topic, partition)
     const refusal = refusalOfBatch(services, nodeId, found, {
       transactionalId,
@@ -48,28 +51,28 @@ export async function produce(
       batch,
     })
     if (refusal !== undefined || found === undefined) {
-      return Object.assign(answer, refusal ?? { errorCode: code.unknownTopicOrPartition })
+      return Object.assign(response, refusal ?? { errorCode: code.unknownTopicOrPartition })
     }
     const verdict = found.log.judge(batch)
-    if (verdict !== 'append' && 'errorCode' in verdict) return Object.assign(answer, verdict)
+    if (verdict !== 'append' && 'errorCode' in verdict) return Object.assign(response, verdict)
     if (verdict !== 'append') {
-      answer.baseOffset = verdict.duplicateOf
+      response.baseOffset = verdict.duplicateOf
     } else {
-      answer.baseOffset = services.topics.append(found, batch)
+      response.baseOffset = services.topics.append(found, batch)
     }
     if (acks === allInSync) {
-      const end = answer.baseOffset + BigInt(batch.records.length)
+      const end = response.baseOffset + BigInt(batch.records.length)
       const wait = replicated(services.runtime, found, end, timeoutMs)
       if (wait !== undefined) {
         waits.push(
           wait.then((errorCode) => {
-            answer.errorCode = errorCode
-            if (errorCode !== code.none) answer.baseOffset = -1n
+            response.errorCode = errorCode
+            if (errorCode !== code.none) response.baseOffset = -1n
           }),
         )
       }
     }
-    return answer
+    return response
   })
   await Promise.all(waits)
   return { topics }
@@ -190,10 +193,10 @@ export function fetch(
   request: ServedRequest<'Fetch'>,
 ): Promise<ServedResponse<'Fetch'>> {
   const { runtime, topics } = services
-  const read = (): { response: ServedResponse<'Fetch'>; isWorthAnswering: boolean } => {
+  const read = (): { response: ServedResponse<'Fetch'>; isWorthResponding: boolean } => {
     let bytes = 0
     let hasError = false
-    const answered = ofEachPartition(request.topics, (wanted, topic) => {
+    const responded = ofEachPartition(request.topics, (wanted, topic) => {
       const limit = Math.min(wanted.maxBytes, Math.max(1, request.maxBytes - bytes))
       const isFull = bytes > 0 && bytes >= request.maxBytes
       const found = topics.partition(topic, wanted.partition)
@@ -203,12 +206,12 @@ export function fetch(
       return partition
     })
     return {
-      response: { errorCode: code.none, topics: answered },
-      isWorthAnswering: hasError || (bytes > 0 && bytes >= request.minBytes),
+      response: { errorCode: code.none, topics: responded },
+      isWorthResponding: hasError || (bytes > 0 && bytes >= request.minBytes),
     }
   }
   const now = read()
-  if (now.isWorthAnswering || request.maxWaitMs <= 0 || request.minBytes <= 0) return Promise.resolve(now.response)
+  if (now.isWorthResponding || request.maxWaitMs <= 0 || request.minBytes <= 0) return Promise.resolve(now.response)
   return new Promise((resolve) => {
     const finish = (response: ServedResponse<'Fetch'>): void => {
       for (const unlink of unlinks) unlink()
@@ -216,8 +219,8 @@ export function fetch(
       resolve(response)
     }
     const onChange = (): void => {
-      const { response, isWorthAnswering } = read()
-      if (isWorthAnswering) finish(response)
+      const { response, isWorthResponding } = read()
+      if (isWorthResponding) finish(response)
     }
     const watched = request.topics.flatMap(({ topic, partitions }) =>
       partitions.flatMap(({ partition }) => topics.partition(topic, partition) ?? []),

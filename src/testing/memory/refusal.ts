@@ -113,9 +113,12 @@ export function refusalOf<A extends ServedName>(request: ServedRequest<A>, error
 }
 
 /** Calls `answer` for each partition of each topic, and keeps the order of the request. */
-export function ofEachPartition<Asked, Answer>(
+export function ofEachPartition<Asked, Reply>(
   topics: readonly { readonly topic: string; readonly partitions: readonly Asked[] }[],
-  answer: (asked: Asked, topic: string) => Answer,
-): { topic: string; partitions: Answer[] }[] {
-  return topics.map(({ topic, partitions }) => ({ topic, partitions: partitions.map((asked) => answer(asked, topic)) }))
+  respond: (asked: Asked, topic: string) => Reply,
+): { topic: string; partitions: Reply[] }[] {
+  return topics.map(({ topic, partitions }) => ({
+    topic,
+    partitions: partitions.map((asked) => respond(asked, topic)),
+  }))
 }

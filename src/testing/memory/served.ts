@@ -396,7 +396,7 @@ export type ServedResponse<A extends ServedName = ServedName> = ServedTable[A]['
 
 /** The outcome of a request: an answer, no answer at all, or the end of its connection. */
 export type ServedOutcome<A extends ServedName = ServedName> =
-  | { readonly kind: 'answer'; readonly response: ServedResponse<A> }
+  | { readonly kind: 'response'; readonly response: ServedResponse<A> }
   | { readonly kind: 'silence' }
   | { readonly kind: 'close' }
 

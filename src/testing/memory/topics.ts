@@ -37,7 +37,7 @@ export interface NewTopic {
   readonly configs: ReadonlyMap<string, string>
 }
 
-type TopicAnswer = { readonly errorCode: number; readonly errorMessage: string | null }
+type TopicResponse = { readonly errorCode: number; readonly errorMessage: string | null }
 
 const topicName = /^[a-zA-Z0-9._-]{1,249}$/
 const byDefault = -1
@@ -105,7 +105,7 @@ export class MemoryTopics {
   }
 
   /** Creates a topic; -1 = the broker's default for partitions and replication. Returns Kafka's error code. */
-  create(wanted: NewTopic): TopicAnswer {
+  create(wanted: NewTopic): TopicResponse {
     const brokers = this.#options.brokers.length
     const { topic, configs } = wanted
     const partitions = wanted.partitions === byDefault ? 1 : wanted.partitions
@@ -139,7 +139,7 @@ export class MemoryTopics {
   }
 
   /** Adds partitions until there are `count`. Returns Kafka's error code. */
-  grow(name: string, count: number): TopicAnswer {
+  grow(name: string, count: number): TopicResponse {
     const topic = this.#topics.get(name)
     if (topic === undefined) return refused(code.unknownTopicOrPartition, `There is no topic '${name}'.`)
     const present = topic.partitions.length
@@ -154,7 +154,7 @@ export class MemoryTopics {
   }
 
   /** Gives a topic these settings, and all other settings their defaults. Returns Kafka's error code. */
-  alter(name: string, configs: ReadonlyMap<string, string>, validateOnly: boolean): TopicAnswer {
+  alter(name: string, configs: ReadonlyMap<string, string>, validateOnly: boolean): TopicResponse {
     const topic = this.#topics.get(name)
     if (topic === undefined) return refused(absenceOf(name), `There is no topic '${name}'.`)
     const problem = problemOfConfigs(configs)
@@ -203,6 +203,6 @@ function metricName(topic: string): string {
   return topic.replaceAll('.', '_')
 }
 
-function refused(errorCode: number, errorMessage: string): TopicAnswer {
+function refused(errorCode: number, errorMessage: string): TopicResponse {
   return { errorCode, errorMessage }
 }

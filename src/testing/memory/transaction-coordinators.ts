@@ -130,7 +130,7 @@ export class TransactionCoordinators {
       const errorCode = await this.#prepare(entry, decision.next)
       return refuse(errorCode === code.none ? code.concurrentTransactions : errorCode)
     }
-    if (decision.kind === 'answer') return { errorCode: code.none, ...decision.pair }
+    if (decision.kind === 'response') return { errorCode: code.none, ...decision.pair }
     const errorCode = await this.#write(entry, decision.next)
     if (errorCode !== code.none) return refuse(errorCode)
     const { producerId: mintedId, producerEpoch: mintedEpoch } = decision.next
@@ -178,7 +178,7 @@ export class TransactionCoordinators {
     if (errorCode !== code.none) {
       return { errorCode: codeOfFence(errorCode, version, lastVersionOfOldFence.EndTxn), ...noPair }
     }
-    if (decision.kind === 'answer') return { errorCode, ...decision.pair }
+    if (decision.kind === 'response') return { errorCode, ...decision.pair }
     return { errorCode, ...(decision.kind === 'write' ? pairAfter(decision.next) : noPair) }
   }
 
@@ -315,7 +315,7 @@ export class TransactionCoordinators {
       return decision.errorCode
     }
     if (entry.writing !== undefined) return code.concurrentTransactions
-    return decision.kind === 'answer' ? code.none : await write(decision.next)
+    return decision.kind === 'response' ? code.none : await write(decision.next)
   }
 
   async #begin(entry: CoordinatedId, next: TransactionalState): Promise<number> {

@@ -65,7 +65,7 @@ export interface Pair {
 export type CoordinatorDecision =
   | { readonly kind: 'refuse'; readonly errorCode: number }
   /** Answered without a new state. */
-  | { readonly kind: 'answer'; readonly pair: Pair }
+  | { readonly kind: 'response'; readonly pair: Pair }
   /** The new state, to be written before the answer. */
   | { readonly kind: 'write'; readonly next: TransactionalState }
   /** A mint while a transaction is open: the transaction is aborted one epoch up, and the mint is answered 51. */
@@ -177,7 +177,7 @@ export function decideEnlist(
   if (isPrepared(current)) return refused(code.concurrentTransactions)
   const isOngoing = current.state === 'Ongoing'
   if (isOngoing && added.every((one) => current.partitions.has(partitionKey(one)))) {
-    return { kind: 'answer', pair }
+    return { kind: 'response', pair }
   }
   const partitions = new Map(isOngoing ? current.partitions : [])
   for (const one of added) partitions.set(partitionKey(one), one)
@@ -225,7 +225,7 @@ function decideEndOnVersion2(current: TransactionalState, pair: Pair, end: EndRe
   const wanted = end.committed ? 'PrepareCommit' : 'PrepareAbort'
   const prepare = (): CoordinatorDecision => ({ kind: 'write', next: preparedState(current, wanted, bumps, end) })
   const invalid = refused(code.invalidTransactionState)
-  const answered: CoordinatorDecision = { kind: 'answer', pair: own }
+  const responded: CoordinatorDecision = { kind: 'response', pair: own }
   switch (current.state) {
     case 'Ongoing':
       return prepare()
@@ -233,11 +233,11 @@ function decideEndOnVersion2(current: TransactionalState, pair: Pair, end: EndRe
     case 'PrepareAbort':
       return current.state === wanted ? refused(code.concurrentTransactions) : invalid
     case 'CompleteCommit':
-      if (end.committed) return !bumps || isRetry ? answered : invalid
+      if (end.committed) return !bumps || isRetry ? responded : invalid
       return bumps && !isRetry ? prepare() : invalid
     case 'CompleteAbort':
       if (end.committed) return invalid
-      return bumps && !isRetry ? prepare() : answered
+      return bumps && !isRetry ? prepare() : responded
     case 'Empty':
       return bumps && !end.committed ? prepare() : invalid
   }

@@ -131,13 +131,13 @@ export class RecordLookup {
     const sizes = this.#sizes.get(partition) ?? { leastBytes: minBytes, bytesPerOffset: undefined }
     this.#sizes.set(partition, sizes)
     const bytes = bytesFor(needs, sizes)
-    const answer = await atLeader(this.#cluster, lookups, untilAborted(undefined), ({ node, leaderEpoch }) => {
+    const response = await atLeader(this.#cluster, lookups, untilAborted(undefined), ({ node, leaderEpoch }) => {
       const offset = needs[0] ?? 0n
       const asked = { partition, currentLeaderEpoch: leaderEpoch, offset, lastFetchedEpoch: -1, needs, maxBytes: bytes }
       return this.#requestsTo(node, lookups.lane).ask(untilAborted(undefined), asked)
     })
-    checkCode(this.#cluster, lookups, 'Fetch', answer.errorCode)
-    const found = answer.partitions.find((candidate) => candidate.partition === partition)
+    checkCode(this.#cluster, lookups, 'Fetch', response.errorCode)
+    const found = response.partitions.find((candidate) => candidate.partition === partition)
     if (found === undefined) throw new OperatingFailure('the Fetch response does not include the partition')
     if (dispositionOf('Fetch', found.errorCode) === 're-read') return pass.pop()?.resolve(undefined)
     checkCode(this.#cluster, lookups, 'Fetch', found.errorCode)

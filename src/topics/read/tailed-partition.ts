@@ -92,7 +92,7 @@ export interface TailedPartition {
   readAsOf: Instant
   /** A high watermark that was not reached yet, and when it was received. */
   milestone: { readonly end: bigint; readonly at: Instant } | undefined
-  lastAnswerAt: Instant
+  lastResponseAt: Instant
   lastErrorAt: number | undefined
   lastError: string | undefined
   attempts: number
@@ -111,15 +111,15 @@ export interface AskedEnd {
 
 /** A reader that gets answers can still fall so far behind that the cleaner removes tombstones in front of it. */
 export function noteHighWatermark(tailed: TailedPartition, end: bigint): void {
-  const { position, milestone, lastAnswerAt } = tailed
+  const { position, milestone, lastResponseAt } = tailed
   if (position === undefined) return
   if (position >= end) {
-    tailed.readAsOf = lastAnswerAt
+    tailed.readAsOf = lastResponseAt
     tailed.milestone = undefined
     tailed.clearedBits.forgetSuspects()
   } else if (milestone === undefined || position >= milestone.end) {
     tailed.readAsOf = milestone?.at ?? tailed.readAsOf
-    tailed.milestone = { end, at: lastAnswerAt }
+    tailed.milestone = { end, at: lastResponseAt }
   }
 }
 
@@ -127,10 +127,10 @@ export function noteHighWatermark(tailed: TailedPartition, end: bigint): void {
  * A read that waits for its turn holds no record whose tombstone it could miss, so that wait does not count as its
  * time.
  */
-export function noteTurn({ reading, lastAnswerAt }: TailedPartition, hasBatches: boolean): void {
+export function noteTurn({ reading, lastResponseAt }: TailedPartition, hasBatches: boolean): void {
   if (reading === undefined) return
   reading.hasBatches ||= hasBatches
-  if (!reading.hasBatches) reading.startedAt = lastAnswerAt
+  if (!reading.hasBatches) reading.startedAt = lastResponseAt
 }
 
 export function hasReached(

@@ -122,7 +122,7 @@ export class Tailer {
       holesEnd: 0n,
       readAsOf: instantOf(this.#cluster.runtime),
       milestone: undefined,
-      lastAnswerAt: instantOf(this.#cluster.runtime),
+      lastResponseAt: instantOf(this.#cluster.runtime),
       lastErrorAt: undefined,
       lastError: undefined,
       attempts: 0,
@@ -163,11 +163,11 @@ export class Tailer {
   }
 
   /** Monotonic instant of the partition's last good answer, if it ever gave one. */
-  lastAnswerAt(partition: number): number | undefined {
+  lastResponseAt(partition: number): number | undefined {
     const tailed = this.#tailed.get(partition)
     // While the partition is read again, `position` is undefined and `readBefore` shows that there were answers.
-    const hasAnswered = tailed !== undefined && (tailed.position ?? tailed.readBefore) !== undefined
-    return hasAnswered ? tailed.lastAnswerAt.monotonic : undefined
+    const hasResponded = tailed !== undefined && (tailed.position ?? tailed.readBefore) !== undefined
+    return hasResponded ? tailed.lastResponseAt.monotonic : undefined
   }
 
   /**
@@ -499,13 +499,13 @@ export class Tailer {
 
   /** The partitions whose batches in the answer may be of another log. */
   #doubtedIn({ partitions }: ApiResponse<'Fetch'>): readonly TailedPartition[] {
-    return partitions.flatMap((answer) => {
-      const tailed = this.#tailed.get(answer.partition)
+    return partitions.flatMap((response) => {
+      const tailed = this.#tailed.get(response.partition)
       if (tailed === undefined) return []
-      tailed.isAfterBreak ||= longestSince(this.#cluster.runtime, tailed.lastAnswerAt) > unseenAfterMs
-      if (answer.batches.length === 0 || !tailed.isAfterBreak) return []
+      tailed.isAfterBreak ||= longestSince(this.#cluster.runtime, tailed.lastResponseAt) > unseenAfterMs
+      if (response.batches.length === 0 || !tailed.isAfterBreak) return []
       tailed.isAfterBreak = false
-      return needsLandmark(this.topicId, tailed.lastFetchedEpoch, answer) ? [tailed] : []
+      return needsLandmark(this.topicId, tailed.lastFetchedEpoch, response) ? [tailed] : []
     })
   }
 
@@ -574,7 +574,7 @@ export class Tailer {
     const { metadata, runtime } = this.#cluster
     const { topic, longestSilenceMs } = this.#options
     const now = runtime.monotonicNow()
-    const answers: ApiResponse<'Fetch'>['partitions'] =
+    const responses: ApiResponse<'Fetch'>['partitions'] =
       dispositionOf('Fetch', response.errorCode) === 'ok'
         ? response.partitions
         : [...asked.keys()].map((partition) => ({
@@ -584,11 +584,11 @@ export class Tailer {
             logStartOffset: -1n,
             batches: [],
           }))
-    for (const answer of answers) {
-      const tailed = this.#tailed.get(answer.partition)
-      if (tailed?.position === undefined || tailed.position !== asked.get(answer.partition)) continue
-      const disposition = dispositionOf('Fetch', answer.errorCode)
-      const sharedEnd = 'divergingEpoch' in answer ? answer.divergingEpoch?.endOffset : undefined
+    for (const reply of responses) {
+      const tailed = this.#tailed.get(reply.partition)
+      if (tailed?.position === undefined || tailed.position !== asked.get(reply.partition)) continue
+      const disposition = dispositionOf('Fetch', reply.errorCode)
+      const sharedEnd = 'divergingEpoch' in reply ? reply.divergingEpoch?.endOffset : undefined
       if (sharedEnd !== undefined) {
         if (sharedEnd < tailed.position) {
           // Only what every in-sync replica had was ever read, so records are lost, even where the log has grown past
@@ -605,22 +605,22 @@ export class Tailer {
         this.#readAgain(tailed)
       } else if (disposition !== 'ok') {
         tailed.lastErrorAt = now
-        metadata.forget(topic, answer.partition)
+        metadata.forget(topic, reply.partition)
         if (disposition === 'permanent') {
-          failWaiters(tailed, refusalError('Fetch', answer.errorCode, readingOf(this)))
+          failWaiters(tailed, refusalError('Fetch', reply.errorCode, readingOf(this)))
         }
         this.#assign(tailed)
       } else if (longestSince(runtime, tailed.readAsOf) > longestSilenceMs && tailed.reading === undefined) {
         this.#readAgain(tailed)
       } else {
-        tailed.lastAnswerAt = instantOf(runtime)
+        tailed.lastResponseAt = instantOf(runtime)
         tailed.attempts = 0
         tailed.lastError = undefined
-        noteTurn(tailed, answer.batches.length > 0)
-        if (answer.highWatermark > tailed.holesEnd && hasHoles(tailed.position, answer.batches))
-          tailed.holesEnd = answer.highWatermark
-        this.#apply(tailed, answer, now)
-        noteHighWatermark(tailed, answer.highWatermark)
+        noteTurn(tailed, reply.batches.length > 0)
+        if (reply.highWatermark > tailed.holesEnd && hasHoles(tailed.position, reply.batches))
+          tailed.holesEnd = reply.highWatermark
+        this.#apply(tailed, reply, now)
+        noteHighWatermark(tailed, reply.highWatermark)
       }
     }
   }
@@ -690,8 +690,8 @@ export class Tailer {
       position >= reading.end &&
       position >= tailed.holesEnd
     ) {
-      tailed.lastAnswerAt = instantOf(runtime)
-      tailed.readAsOf = tailed.lastAnswerAt
+      tailed.lastResponseAt = instantOf(runtime)
+      tailed.readAsOf = tailed.lastResponseAt
       tailed.milestone = undefined
       reading.progress?.end()
       tailed.reading = undefined

@@ -70,7 +70,7 @@ describe('finding a coordinator', () => {
     const asked = ask(cluster, { expiresAt: cluster.runtime.monotonicNow() + 3_000 })
     await cluster.runtime.advance(3_000)
     expect(asked.now().error).toBeInstanceOf(Unanswered)
-    expect(asked.now().error).toMatchObject({ mayBeApplied: false, answerLost: false })
+    expect(asked.now().error).toMatchObject({ mayBeApplied: false, responseLost: false })
     expect(cluster.runtime.pendingTimers).toBe(0)
   })
 })
@@ -83,7 +83,7 @@ describe('a request to a coordinator', () => {
     cluster.connection.next('EndTxn', { errorCode }, { errorCode: 0 })
     const asked = ask(cluster)
     await cluster.runtime.advance(100)
-    expect(asked.now()).toMatchObject({ state: 'fulfilled', value: { appliedBefore: true, answerLost: false } })
+    expect(asked.now()).toMatchObject({ state: 'fulfilled', value: { appliedBefore: true, responseLost: false } })
     expect(cluster.connection.of('EndTxn').map((seen) => seen.node)).toEqual([node, otherNode])
   })
 
@@ -92,7 +92,7 @@ describe('a request to a coordinator', () => {
     cluster.connection.next('EndTxn', lost, unreachable, { errorCode: 0 })
     const asked = ask(cluster)
     await cluster.runtime.advance(200)
-    expect(asked.now()).toMatchObject({ state: 'fulfilled', value: { answerLost: true, appliedBefore: true } })
+    expect(asked.now()).toMatchObject({ state: 'fulfilled', value: { responseLost: true, appliedBefore: true } })
     expect(cluster.connection.of('FindCoordinator')).toHaveLength(3)
     expect(cluster.coordinators.lastErrorAt(key)).toBeLessThanOrEqual(cluster.runtime.monotonicNow())
   })
@@ -102,7 +102,7 @@ describe('a request to a coordinator', () => {
     cluster.connection.next('EndTxn', unreachable, { errorCode: 0 })
     const asked = ask(cluster)
     await cluster.runtime.advance(200)
-    expect(asked.now()).toMatchObject({ state: 'fulfilled', value: { answerLost: false, appliedBefore: false } })
+    expect(asked.now()).toMatchObject({ state: 'fulfilled', value: { responseLost: false, appliedBefore: false } })
   })
 
   test('gives each attempt the request timeout, capped by the deadline', async () => {
@@ -111,7 +111,7 @@ describe('a request to a coordinator', () => {
     const deadline = cluster.runtime.monotonicNow() + 2_500
     const asked = ask(cluster, { expiresAt: deadline })
     await cluster.runtime.advance(3_000)
-    expect(asked.now().error).toMatchObject({ answerLost: true, mayBeApplied: true })
+    expect(asked.now().error).toMatchObject({ responseLost: true, mayBeApplied: true })
     const waits = cluster.connection.of('EndTxn').map(({ at, options }) => options.expiresAt - at)
     expect(Math.max(...waits)).toBe(requestTimeoutMs)
     expect(Math.max(...cluster.connection.of('EndTxn').map(({ options }) => options.expiresAt))).toBe(deadline)
@@ -155,7 +155,7 @@ describe('a request to a coordinator', () => {
 
 test('an unanswered request is reported with the error that ended its retries', () => {
   const refusal = coordinationError('UNAUTHORIZED', 'no', { operation: 'Write', resource: 'x' })
-  const sendings = { answerLost: true, mayBeApplied: true, lastErrorCode: undefined }
+  const sendings = { responseLost: true, mayBeApplied: true, lastErrorCode: undefined }
   expect(transportError(new Unanswered('no', sendings, refusal))).toBe(refusal)
   expect(transportError(new Unanswered('late', { ...sendings, lastErrorCode: 51 }, undefined))).toMatchObject({
     code: 'TRANSPORT',

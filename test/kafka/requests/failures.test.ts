@@ -8,7 +8,7 @@ import { TransactionFailure } from '../../../src/kafka/requests/transaction.js'
 describe('transportError', () => {
   test.each([
     new RequestFailure('closed', 'the socket closed', { written: true }),
-    new Unanswered('too late', { answerLost: false, mayBeApplied: false, lastErrorCode: 51 }, undefined),
+    new Unanswered('too late', { responseLost: false, mayBeApplied: false, lastErrorCode: 51 }, undefined),
     new LookupFailure('no look', undefined),
     new TransactionFailure({ kind: 'failed' }, 'no leader'),
   ])('wraps $name in a retriable TRANSPORT error', (failure) => {

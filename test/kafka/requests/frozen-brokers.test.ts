@@ -73,9 +73,9 @@ describe('while a step is held up', () => {
     connection.always('Metadata', (seen) => ({ ...metadataOf([]), ...(seen.node === node && { brokers: [node] }) }))
     hold(3_000)
     await runtime.advance(1_100)
-    brokers.noteAnswer(otherNode)
+    brokers.noteResponse(otherNode)
     await runtime.advance(300)
-    expect([removed, brokers.answering]).toEqual([[], node])
+    expect([removed, brokers.responding]).toEqual([[], node])
     await runtime.advance(100)
     expect(removed).toEqual([otherNode])
     await runtime.advance(2_500)
@@ -83,7 +83,7 @@ describe('while a step is held up', () => {
       { node: 2, channel: 'work' },
       { node: 2, channel: 'mint' },
     ])
-    expect(brokers.answering).toBeUndefined()
+    expect(brokers.responding).toBeUndefined()
   })
 
   test.each([node, otherNode])('the broker $id is preferred if it lists fewer brokers', async (current) => {
@@ -94,7 +94,7 @@ describe('while a step is held up', () => {
     }))
     hold(3_000)
     await runtime.advance(1_100)
-    expect(brokers.answering).toEqual(current)
+    expect(brokers.responding).toEqual(current)
   })
 
   test.each([

@@ -132,7 +132,7 @@ describe('a lookup', () => {
       partitions: ['jobs-0', 'jobs-2'],
       startTimeMs: -1n,
       sentAt,
-      answeredAt: sentAt + 4,
+      respondedAt: sentAt + 4,
     })
   })
 

@@ -2,14 +2,14 @@
 import { describe, expect, test } from 'vitest'
 import { appendPlain } from '../../../src/kafka/requests/plain-append.js'
 import type { PartitionBatch, ProduceOutcome } from '../../../src/kafka/requests/produce.js'
-import { produceUntilAnswered } from '../../../src/kafka/requests/produce.js'
+import { produceUntilResponse } from '../../../src/kafka/requests/produce.js'
 import { lost, unreachable } from '../../support/scripted-connection.js'
 import type { World } from './support.js'
 import {
   metadataOf,
   node,
   otherNode,
-  produceAnswer,
+  produceResponse,
   record,
   requestTimeoutMs,
   topicOf,
@@ -26,10 +26,10 @@ const plain = (topic: string, partition = 0): PartitionBatch => ({
 function produce(
   cluster: World,
   batches: readonly PartitionBatch[],
-  deadline: { expiresAt?: number; answersUntil?: number; signal?: AbortSignal } = {},
+  deadline: { expiresAt?: number; responsesUntil?: number; signal?: AbortSignal } = {},
 ) {
   const expiresAt = deadline.expiresAt ?? cluster.runtime.monotonicNow() + 20_000
-  return watched(produceUntilAnswered(cluster, null, batches, { ...deadline, expiresAt }))
+  return watched(produceUntilResponse(cluster, null, batches, { ...deadline, expiresAt }))
 }
 
 const kindsOf = (outcomes: readonly ProduceOutcome[] | undefined): string[] =>
@@ -42,7 +42,7 @@ describe('producing', () => {
       const [topic] = request.topics
       return metadataOf(request.topics, topic === 'here' ? node : otherNode)
     })
-    cluster.connection.always('Produce', produceAnswer(0))
+    cluster.connection.always('Produce', produceResponse(0))
     const batches = [plain('here', 0), plain('there', 1), plain('here', 2)]
     const produced = produce(cluster, batches)
     await cluster.runtime.advance(1)
@@ -55,7 +55,7 @@ describe('producing', () => {
     async (code) => {
       const cluster = world()
       cluster.connection.next('Metadata', metadataOf(['jobs'], node), metadataOf(['jobs'], otherNode))
-      cluster.connection.next('Produce', produceAnswer(code), produceAnswer(0, 8n))
+      cluster.connection.next('Produce', produceResponse(code), produceResponse(0, 8n))
       const produced = produce(cluster, [plain('jobs')])
       await cluster.runtime.advance(200)
       expect(produced.now().value).toEqual([{ kind: 'appended', baseOffset: 8n }])
@@ -70,12 +70,12 @@ describe('producing', () => {
     cluster.connection.next(
       'Produce',
       ({ request }) => ({
-        topics: produceAnswer(0)({ request } as never).topics.map(({ topic, partitions }) => ({
+        topics: produceResponse(0)({ request } as never).topics.map(({ topic, partitions }) => ({
           topic,
           partitions: partitions.map((one) => (one.partition === 1 ? { ...one, errorCode: 6 } : one)),
         })),
       }),
-      produceAnswer(0),
+      produceResponse(0),
     )
     const produced = produce(cluster, [plain('jobs', 0), plain('jobs', 1)])
     await cluster.runtime.advance(200)
@@ -93,7 +93,7 @@ describe('producing', () => {
     }))
     const produced = produce(cluster, [plain('jobs')], { expiresAt: cluster.runtime.monotonicNow() + 2_000 })
     await cluster.runtime.advance(2_100)
-    expect(produced.now().value).toMatchObject([{ kind: 'unanswered', mayBeAppended: false }])
+    expect(produced.now().value).toMatchObject([{ kind: 'no-response', mayBeAppended: false }])
     expect(cluster.connection.of('Produce')).toEqual([])
     expect(cluster.connection.of('Metadata').length).toBeLessThan(12)
   })
@@ -103,7 +103,7 @@ describe('producing', () => {
     cluster.connection.always('Produce', 'silent')
     const produced = produce(cluster, [plain('jobs')], { expiresAt: cluster.runtime.monotonicNow() + 2_500 })
     await cluster.runtime.advance(3_000)
-    expect(produced.now().value).toMatchObject([{ kind: 'unanswered', mayBeAppended: true }])
+    expect(produced.now().value).toMatchObject([{ kind: 'no-response', mayBeAppended: true }])
   })
 
   test('waits past the deadline for a response in flight, but does not retry', async () => {
@@ -111,19 +111,19 @@ describe('producing', () => {
     const { runtime } = cluster
     cluster.connection.next('Produce', async (seen) => {
       await new Promise<void>((resolve) => runtime.setTimer(500, resolve))
-      return produceAnswer(0, 3n)(seen)
+      return produceResponse(0, 3n)(seen)
     })
     const expiresAt = runtime.monotonicNow() + 100
-    const produced = produce(cluster, [plain('jobs')], { expiresAt, answersUntil: expiresAt + 5_000 })
+    const produced = produce(cluster, [plain('jobs')], { expiresAt, responsesUntil: expiresAt + 5_000 })
     await runtime.advance(600)
     expect(produced.now().value).toEqual([{ kind: 'appended', baseOffset: 3n }])
     cluster.connection.next('Produce', lost)
     const again = produce(cluster, [plain('jobs')], {
       expiresAt: runtime.monotonicNow() + 5,
-      answersUntil: runtime.monotonicNow() + 5_000,
+      responsesUntil: runtime.monotonicNow() + 5_000,
     })
     await runtime.advance(100)
-    expect(again.now().value).toMatchObject([{ kind: 'unanswered', mayBeAppended: true }])
+    expect(again.now().value).toMatchObject([{ kind: 'no-response', mayBeAppended: true }])
     expect(cluster.connection.of('Produce')).toHaveLength(2)
   })
 
@@ -135,13 +135,13 @@ describe('producing', () => {
     await cluster.runtime.advance(100)
     abort.abort()
     await cluster.runtime.advance(1_100)
-    expect(produced.now().value).toMatchObject([{ kind: 'unanswered', mayBeAppended: false }])
+    expect(produced.now().value).toMatchObject([{ kind: 'no-response', mayBeAppended: false }])
     expect(cluster.runtime.pendingTimers).toBe(0)
   })
 
   test('gives the broker a replication timeout that is shorter than the request timeout', async () => {
     const cluster = world()
-    cluster.connection.always('Produce', produceAnswer(0))
+    cluster.connection.always('Produce', produceResponse(0))
     produce(cluster, [plain('jobs')])
     produce(cluster, [plain('jobs')], { expiresAt: cluster.runtime.monotonicNow() + 300 })
     await cluster.runtime.advance(1)
@@ -160,7 +160,7 @@ describe('producing', () => {
     [9_999, 'TRANSPORT'],
   ])('treats error %d as permanent: %s', async (code, expected) => {
     const cluster = world()
-    cluster.connection.always('Produce', produceAnswer(code))
+    cluster.connection.always('Produce', produceResponse(code))
     const produced = produce(cluster, [plain('jobs')])
     await cluster.runtime.advance(1)
     expect(produced.now().value).toMatchObject([{ kind: 'permanent', error: { code: expected } }])

@@ -2,10 +2,10 @@
 import { describe, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import { plainBatch } from '../../../src/kafka/requests/plain-append.js'
-import { produceUntilAnswered } from '../../../src/kafka/requests/produce.js'
+import { produceUntilResponse } from '../../../src/kafka/requests/produce.js'
 import { producerEpoch, refusalsOf, Transaction } from '../../../src/kafka/requests/transaction.js'
 import { type Failing, lost, unreachable } from '../../support/scripted-connection.js'
-import { addAnswer, node, otherNode, pair, produceAnswer, record, role, world } from './support.js'
+import { addResponse, node, otherNode, pair, produceResponse, record, role, world } from './support.js'
 
 const timedOut: Failing = { fails: 'timeout', written: true }
 
@@ -16,7 +16,7 @@ function limited(mostBytes: number, failing = lost) {
   connection.always('Produce', (seen) => {
     const records = seen.request.topics.flatMap(({ partitions }) => partitions.flatMap(({ batch }) => batch.records))
     const bytes = records.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
-    return bytes > broker.mostBytes ? failing : produceAnswer(0)(seen)
+    return bytes > broker.mostBytes ? failing : produceResponse(0)(seen)
   })
   return {
     cluster,
@@ -36,7 +36,7 @@ function limited(mostBytes: number, failing = lost) {
         batch: { ...plainBatch([record('x'.repeat(size))]), compression },
       }))
       return runtime.settle(
-        produceUntilAnswered(cluster, null, batches, { ...cluster.deadline(5), replicationTimeoutMs: 2_000 }),
+        produceUntilResponse(cluster, null, batches, { ...cluster.deadline(5), replicationTimeoutMs: 2_000 }),
       )
     },
   }
@@ -136,7 +136,7 @@ describe('a limit', () => {
   test('leaves the outcome of the batch that found it unknown, and lets its neighbour through', async () => {
     expect(await limited(50_000).produce([64_000, 10_000])).toMatchObject([
       {
-        kind: 'unanswered',
+        kind: 'no-response',
         mayBeAppended: true,
         message: expect.stringMatching(/jobs-0 has 64\d+ bytes, and broker 1 .* socket.request.max.bytes/),
       },
@@ -147,7 +147,7 @@ describe('a limit', () => {
   test('aborts a transaction for good, names the record, and leaves the epoch untainted', async () => {
     const { cluster, connection, suspect } = limited(50_000)
     await suspect()
-    connection.always('AddPartitionsToTxn', addAnswer(0))
+    connection.always('AddPartitionsToTxn', addResponse(0))
     const epoch = producerEpoch(role, pair)
     const entry = { topic: 'jobs', partition: 2, records: [record('a'), record('x'.repeat(64_000))] }
     const cause = { code: 'REFUSED', topic: 'jobs', partition: 2, kafkaCode: 10 }

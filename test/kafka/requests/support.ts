@@ -64,7 +64,7 @@ export function record(value: string): ProducedRecord {
 }
 
 /** The same code for every partition that the request named. */
-export function addAnswer(errorCode: number) {
+export function addResponse(errorCode: number) {
   return ({ request }: SeenRequest<'AddPartitionsToTxn'>): ApiResponse<'AddPartitionsToTxn'> => ({
     topics: request.topics.map(({ topic, partitions }) => ({
       topic,
@@ -74,7 +74,7 @@ export function addAnswer(errorCode: number) {
 }
 
 /** The same code, or base offset, for every partition that the request named. */
-export function produceAnswer(errorCode: number, baseOffset = 100n, recordIndexes: readonly number[] = []) {
+export function produceResponse(errorCode: number, baseOffset = 100n, recordIndexes: readonly number[] = []) {
   return ({ request }: SeenRequest<'Produce'>): ApiResponse<'Produce'> => ({
     topics: request.topics.map(({ topic, partitions }) => ({
       topic,
@@ -89,7 +89,7 @@ export function produceAnswer(errorCode: number, baseOffset = 100n, recordIndexe
   })
 }
 
-export function offsetCommitAnswer(errorCode: number) {
+export function offsetCommitResponse(errorCode: number) {
   return ({ request }: SeenRequest<'TxnOffsetCommit'>): ApiResponse<'TxnOffsetCommit'> => ({
     topics: request.topics.map(({ topic, partitions }) => ({
       topic,
@@ -120,14 +120,14 @@ export function watched<T>(promise: Promise<T>): { now(): Outcome<T> } {
 }
 
 /** Names `node` as the coordinator of every key, with the code that `codeOf` gives it. */
-export function coordinatorsAnswer(codeOf: (key: string) => number = () => 0) {
+export function coordinatorsResponse(codeOf: (key: string) => number = () => 0) {
   return ({ request }: SeenRequest<'FindCoordinators'>): ApiResponse<'FindCoordinators'> => ({
     coordinators: request.keys.map((key) => ({ key, errorCode: codeOf(key), node })),
   })
 }
 
 /** Every id has an open transaction under `pair`, but for what `changesOf` says. */
-export function describeAnswer(changesOf: (id: string) => Partial<TransactionDescription> = () => ({})) {
+export function describeResponse(changesOf: (id: string) => Partial<TransactionDescription> = () => ({})) {
   const usual = { errorCode: 0, state: 'Ongoing', timeoutMs: 1, startTimeMs: 0n, topics: [], ...pair }
   return ({ request }: SeenRequest<'DescribeTransactions'>): ApiResponse<'DescribeTransactions'> => ({
     transactions: request.transactionalIds.map((id) => ({ ...usual, transactionalId: id, ...changesOf(id) })),
@@ -135,7 +135,7 @@ export function describeAnswer(changesOf: (id: string) => Partial<TransactionDes
 }
 
 /** Every partition knows one producer for each argument. By default that is `pair`, with two open records at offset 0. */
-export function producersAnswer(...changes: readonly Partial<ActiveProducer>[]) {
+export function producersResponse(...changes: readonly Partial<ActiveProducer>[]) {
   const producers = changes.map((one) => ({
     ...pair,
     lastSequence: 1,

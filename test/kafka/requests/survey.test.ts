@@ -5,14 +5,14 @@ import { abortHanging, asHanging, openTransactionsIn } from '../../../src/kafka/
 import { Survey } from '../../../src/kafka/requests/survey.js'
 import { lost, unreachable } from '../../support/scripted-connection.js'
 import {
-  addAnswer,
-  coordinatorsAnswer,
-  describeAnswer,
+  addResponse,
+  coordinatorsResponse,
+  describeResponse,
   metadataOf,
   node,
   otherNode,
   pair,
-  producersAnswer,
+  producersResponse,
   role,
   topicOf,
   watched,
@@ -30,7 +30,7 @@ const manyIds = Array.from({ length: 1_001 }, (_, index) => `role-${index}`)
 function surveyed() {
   const cluster = world()
   const { connection, runtime } = cluster
-  connection.always('FindCoordinators', coordinatorsAnswer()).always('DescribeTransactions', describeAnswer())
+  connection.always('FindCoordinators', coordinatorsResponse()).always('DescribeTransactions', describeResponse())
   const unserved: string[] = []
   const survey = new Survey(cluster, (reason) => {
     unserved.push(reason)
@@ -41,17 +41,17 @@ function surveyed() {
 
 describe('a question', () => {
   test.each([
-    ['answered', settings(0), 1],
+    ['responded', settings(0), 1],
     ['forbidden', settings(31), 1],
     ['forbidden', badLogIn, 1],
     ['unsupported', settings(35), 1],
     ['unsupported', { fails: 'unsupported', written: false }, 1],
     ['refused', settings(42), 1],
-    ['unanswered', settings(6), 6],
-    ['unanswered', settings(7), 6],
-    ['unanswered', settings(51), 6],
-    ['unanswered', lost, 6],
-    ['unanswered', unreachable, 1],
+    ['no-response', settings(6), 6],
+    ['no-response', settings(7), 6],
+    ['no-response', settings(51), 6],
+    ['no-response', lost, 6],
+    ['no-response', unreachable, 1],
   ] as const)('to a named broker is %s after %j', async (kind, step, requests) => {
     const { connection, runtime, survey, unserved, deadline } = surveyed()
     connection.always('DescribeBrokerConfigs', step)
@@ -74,7 +74,7 @@ describe('a question', () => {
       'FindCoordinators',
     ] as const)
       connection.always(api, badLogIn)
-    const answers = await Promise.all([
+    const responses = await Promise.all([
       survey.topicNames(deadline),
       survey.apiVersions(node, deadline),
       survey.brokerSettings(node, deadline),
@@ -83,7 +83,7 @@ describe('a question', () => {
       survey.producers(node, 'jobs', [0], deadline),
       survey.mayWriteUnder(role, deadline),
     ])
-    expect(answers.map((one) => one.kind === 'forbidden' && `${one.operation} ${one.resource}`)).toEqual([
+    expect(responses.map((one) => one.kind === 'forbidden' && `${one.operation} ${one.resource}`)).toEqual([
       'Describe the cluster',
       'Describe broker 1',
       'DescribeConfigs the cluster',
@@ -103,7 +103,7 @@ describe('a question', () => {
     connection.next('DescribeAcls', 'silent', { errorCode: 0, errorMessage: null, bindings })
     const asked = watched(survey.acls('jobs', deadline))
     await runtime.advance(500)
-    expect(asked.now().value).toEqual({ kind: 'answered', value: bindings })
+    expect(asked.now().value).toEqual({ kind: 'responded', value: bindings })
   })
 
   test('waits for brokers that start and coordinators that load', async () => {
@@ -112,9 +112,9 @@ describe('a question', () => {
     for (let count = 0; count < 7; count++)
       connection.next('Metadata', unreachable).next('ListTransactions', { ...listing(), errorCode: 14 })
     connection.next('ListTransactions', listing('a', 'b'))
-    expect(await runtime.settle(survey.topicNames(deadline))).toMatchObject({ kind: 'answered' })
+    expect(await runtime.settle(survey.topicNames(deadline))).toMatchObject({ kind: 'responded' })
     expect(await runtime.settle(survey.unfinishedTransactions(node, 9, deadline))).toEqual({
-      kind: 'answered',
+      kind: 'responded',
       value: ['a', 'b'],
     })
     expect(connection.of('ListTransactions')[0]?.request).toMatchObject({
@@ -127,7 +127,7 @@ describe('a question', () => {
     const { cluster, connection, survey, deadline } = surveyed()
     const aborted = cluster.deadline(1, AbortSignal.abort(new Error('enough')))
     expect(await survey.topicNames(cluster.deadline(0))).toEqual({
-      kind: 'unanswered',
+      kind: 'no-response',
       reason: expect.stringContaining('timed out'),
     })
     await expect(survey.topicNames(aborted)).rejects.toThrow('enough')
@@ -138,10 +138,10 @@ describe('a question', () => {
   })
 
   test.each([
-    [49, { kind: 'answered', value: true }],
-    [0, { kind: 'answered', value: true }],
-    [53, { kind: 'answered', value: false }],
-    [14, { kind: 'unanswered', reason: 'EndTxn answered COORDINATOR_LOAD_IN_PROGRESS (14)' }],
+    [49, { kind: 'responded', value: true }],
+    [0, { kind: 'responded', value: true }],
+    [53, { kind: 'responded', value: false }],
+    [14, { kind: 'no-response', reason: 'EndTxn answered COORDINATOR_LOAD_IN_PROGRESS (14)' }],
   ])("about the right to write aborts nobody's transaction, and takes code %d for %j", async (errorCode, expected) => {
     const { connection, runtime, survey, deadline } = surveyed()
     connection.always('EndTxn', { errorCode })
@@ -167,7 +167,7 @@ describe('lookups of many ids', () => {
 
   test('end with the first request after the deadline', async () => {
     const { cluster, deadline, sizes } = surveyed()
-    await describeTransactions(cluster, manyIds, { ...cluster.deadline(0), answersUntil: deadline.expiresAt })
+    await describeTransactions(cluster, manyIds, { ...cluster.deadline(0), responsesUntil: deadline.expiresAt })
     expect(sizes()).toEqual([500])
   })
 
@@ -177,21 +177,21 @@ describe('lookups of many ids', () => {
     const describing: Record<string, number> = { denied: 53, unknown: 105 }
     connection.always(
       'FindCoordinators',
-      coordinatorsAnswer((id) => finding[id] ?? 0),
+      coordinatorsResponse((id) => finding[id] ?? 0),
     )
     connection.always(
       'DescribeTransactions',
-      describeAnswer((id) => ({ errorCode: describing[id] ?? 0 })),
+      describeResponse((id) => ({ errorCode: describing[id] ?? 0 })),
     )
     const ids = ['hidden', 'homeless', 'denied', 'unknown', 'known']
     const permission = { operation: 'Describe', resource: "transactional id 'denied'" }
     const asked = await runtime.settle(survey.transactions(ids, deadline))
     expect(ids.map((id) => asked.get(id))).toMatchObject([
       { kind: 'forbidden' },
-      { kind: 'unanswered', reason: expect.stringContaining('coordinator') },
+      { kind: 'no-response', reason: expect.stringContaining('coordinator') },
       { kind: 'forbidden', ...permission },
       { kind: 'absent' },
-      { kind: 'answered', value: pair },
+      { kind: 'responded', value: pair },
     ])
     const described = await describeTransactions(cluster, ids, deadline)
     expect(ids.map((id) => described.get(id))).toMatchObject([
@@ -207,13 +207,13 @@ describe('lookups of many ids', () => {
 
   test.each([
     ['is unreachable', unreachable],
-    ['has moved', describeAnswer(() => ({ errorCode: 16 }))],
+    ['has moved', describeResponse(() => ({ errorCode: 16 }))],
   ])('find a coordinator again that %s', async (_, step) => {
     const { cluster, connection, runtime, survey, deadline } = surveyed()
-    connection.next('DescribeTransactions', step, describeAnswer(), step).next('FindCoordinators', unreachable)
+    connection.next('DescribeTransactions', step, describeResponse(), step).next('FindCoordinators', unreachable)
     expect((await runtime.settle(describeTransactions(cluster, ['a', 'b'], deadline, { retries: true }))).size).toBe(2)
     expect(cluster.coordinators.lastErrorAt({ keyType: 'transaction', key: 'b' })).toBeDefined()
-    expect((await runtime.settle(survey.transactions(['a', 'b'], deadline))).get('b')?.kind).toBe('answered')
+    expect((await runtime.settle(survey.transactions(['a', 'b'], deadline))).get('b')?.kind).toBe('responded')
     expect(connection.of('FindCoordinators').map(({ request }) => request.keys.length)).toEqual([2, 2, 2, 2])
   })
 
@@ -239,8 +239,8 @@ describe('lookups of many ids', () => {
     connection.next('ListTransactions', list)
     connection.next(
       'DescribeTransactions',
-      describeAnswer((id) => ({ errorCode: id === role ? -1 : 0 })),
-      describeAnswer(() => ({ errorCode })),
+      describeResponse((id) => ({ errorCode: id === role ? -1 : 0 })),
+      describeResponse(() => ({ errorCode })),
     )
     const described = await describeTransactions(cluster, ['other', role], deadline)
     expect([described.get('other'), described.get(role)]).toMatchObject([
@@ -267,7 +267,7 @@ describe('an open transaction', () => {
     })
     connection
       .next('DescribeProducers', unreachable)
-      .always('DescribeProducers', producersAnswer({ producerId: 8n, transactionStart: -1n }, {}))
+      .always('DescribeProducers', producersResponse({ producerId: 8n, transactionStart: -1n }, {}))
     const found = await openTransactionsIn(survey, ['secret', 'down', 'jobs'], deadline)
     expect([...found.values()]).toEqual([0, 1, 2].map((partition) => ({ ...open, partition })))
   })
@@ -298,9 +298,9 @@ describe('an open transaction', () => {
     const { connection, survey, deadline } = surveyed()
     connection.next('ListTransactions', unreachable, listing(...ids)).next(
       'DescribeTransactions',
-      describeAnswer(() => changes),
+      describeResponse(() => changes),
     )
-    connection.always('DescribeProducers', producersAnswer({ transactionStart }))
+    connection.always('DescribeProducers', producersResponse({ transactionStart }))
     expect(await asHanging(survey, open, deadline)).toEqual(expected)
     expect(connection.of('ListTransactions')[1]?.request).toMatchObject({
       states: [],
@@ -311,7 +311,7 @@ describe('an open transaction', () => {
 
   test('is ended by the abort of an empty transaction in all its partitions', async () => {
     const { cluster, connection, deadline } = surveyed()
-    connection.next('AddPartitionsToTxn', addAnswer(0)).next('EndTxn', { errorCode: 0 })
+    connection.next('AddPartitionsToTxn', addResponse(0)).next('EndTxn', { errorCode: 0 })
     await abortHanging(cluster, role, pair, [open, { topic: 'jobs', partition: 3 }], deadline)
     expect(connection.seen.slice(1)).toMatchObject([
       { request: { topics: [{ topic: 'jobs', partitions: [1, 3] }] } },

@@ -12,15 +12,15 @@ import {
 } from '../../../src/kafka/requests/transaction.js'
 import { lost, unreachable } from '../../support/scripted-connection.js'
 import {
-  addAnswer,
-  describeAnswer,
+  addResponse,
+  describeResponse,
   metadataOf,
   node,
-  offsetCommitAnswer,
+  offsetCommitResponse,
   otherNode,
   pair,
-  produceAnswer,
-  producersAnswer,
+  produceResponse,
+  producersResponse,
   record,
   role,
   topicOf,
@@ -39,10 +39,10 @@ const nextPair = { ...pair, producerEpoch: pair.producerEpoch + 1 }
 function begin(...covered: string[]) {
   const cluster = world()
   const { connection, runtime } = cluster
-  connection.always('AddPartitionsToTxn', addAnswer(0)).always('Produce', produceAnswer(0))
-  connection.always('AddOffsetsToTxn', { errorCode: 0 }).always('TxnOffsetCommit', offsetCommitAnswer(0))
-  connection.always('EndTxn', { errorCode: 0 }).always('DescribeProducers', producersAnswer())
-  connection.always('DescribeTransactions', describeAnswer()).always('InitProducerId', { errorCode: 0, ...nextPair })
+  connection.always('AddPartitionsToTxn', addResponse(0)).always('Produce', produceResponse(0))
+  connection.always('AddOffsetsToTxn', { errorCode: 0 }).always('TxnOffsetCommit', offsetCommitResponse(0))
+  connection.always('EndTxn', { errorCode: 0 }).always('DescribeProducers', producersResponse())
+  connection.always('DescribeTransactions', describeResponse()).always('InitProducerId', { errorCode: 0, ...nextPair })
   const epoch = producerEpoch(role, pair)
   const lastCommits = new Map<string, WritePosition>()
   const found: string[] = []
@@ -90,7 +90,7 @@ describe('records in several batches', () => {
     'of $count, a refusal of $named in the third batch blames $recordIndexes',
     async ({ count, named, recordIndexes }) => {
       const { connection, write } = begin()
-      connection.next('Produce', produceAnswer(0), produceAnswer(0), produceAnswer(87, -1n, named))
+      connection.next('Produce', produceResponse(0), produceResponse(0), produceResponse(87, -1n, named))
       expect(await write([other, threeToABatch(count)]).catch(refusalsOf)).toMatchObject([
         { partition: 1, isPartitionRefused: false, recordIndexes },
       ])
@@ -124,7 +124,7 @@ describe('records in several batches', () => {
 
   test.each([10, 18])('are all sent in smaller batches after error %d, and so are later ones', async (code) => {
     const { connection, write, batches } = begin()
-    connection.next('Produce', produceAnswer(code))
+    connection.next('Produce', produceResponse(code))
     await write([threeToABatch(4)])
     await write([threeToABatch(2)])
     expect(batches().map(({ baseSequence }) => baseSequence)).toEqual([0, 0, 1, 2, 3, 4, 5])
@@ -142,16 +142,16 @@ describe('records in several batches', () => {
     const { connection, write, end, batches, epoch, lastCommits } = begin('my-jobs')
     await write([other, entry])
     await end(true)
-    const answer = { baseOffset: 150n, errorMessage: null, recordErrors: [] }
+    const response = { baseOffset: 150n, errorMessage: null, recordErrors: [] }
     const partitions = [
-      { ...answer, partition: 2, errorCode: 0 },
-      { ...answer, partition: 1, errorCode: 45 },
+      { ...response, partition: 2, errorCode: 0 },
+      { ...response, partition: 1, errorCode: 45 },
     ]
     connection.next(
       'Produce',
       { topics: [{ topic: 'my-jobs', partitions }] },
-      produceAnswer(0, 200n),
-      produceAnswer(0, 203n),
+      produceResponse(0, 200n),
+      produceResponse(0, 203n),
     )
     expect(await write([other, threeToABatch(4)])).toMatchObject([
       [{ baseOffset: 150n }],
@@ -164,15 +164,15 @@ describe('records in several batches', () => {
 })
 
 test.each([
-  ['is taken for a duplicate', true, [produceAnswer(45), produceAnswer(0, 100n)], 'failed'],
-  ['is fenced', true, [produceAnswer(45), produceAnswer(90)], 'fenced'],
-  ['may still arrive', true, [lost, produceAnswer(45)], 'failed'],
-  ['is not the first of its transaction', false, [produceAnswer(45)], 'failed'],
+  ['is taken for a duplicate', true, [produceResponse(45), produceResponse(0, 100n)], 'failed'],
+  ['is fenced', true, [produceResponse(45), produceResponse(90)], 'fenced'],
+  ['may still arrive', true, [lost, produceResponse(45)], 'failed'],
+  ['is not the first of its transaction', false, [produceResponse(45)], 'failed'],
 ])('a batch out of sequence fails if it %s', async (_, commits, steps, kind) => {
   const { connection, write, end } = begin()
   await write()
   if (commits) await end(true)
-  connection.next('Produce', ...steps, produceAnswer(0, 200n))
+  connection.next('Produce', ...steps, produceResponse(0, 200n))
   await expect(write()).rejects.toMatchObject({ reason: { kind } })
 })
 
@@ -180,9 +180,9 @@ describe('a failure', () => {
   const id = "transactional id 'orders'"
   const refuse = (api: string, errorCode: number) => {
     const { connection, write, end } = begin()
-    if (api === 'AddPartitionsToTxn') connection.always(api, addAnswer(errorCode))
-    if (api === 'Produce') connection.always(api, produceAnswer(errorCode))
-    if (api === 'TxnOffsetCommit') connection.always(api, offsetCommitAnswer(errorCode))
+    if (api === 'AddPartitionsToTxn') connection.always(api, addResponse(errorCode))
+    if (api === 'Produce') connection.always(api, produceResponse(errorCode))
+    if (api === 'TxnOffsetCommit') connection.always(api, offsetCommitResponse(errorCode))
     if (api === 'AddOffsetsToTxn' || api === 'EndTxn') connection.always(api, { errorCode })
     return write([entry], [offsets]).then(() => end(true))
   }
@@ -222,8 +222,8 @@ describe('a failure', () => {
 
   test('of offsets with error 48 is fenced if adding the partitions again says so', async () => {
     const { connection, write } = begin()
-    connection.next('TxnOffsetCommit', offsetCommitAnswer(48), offsetCommitAnswer(48))
-    connection.next('AddPartitionsToTxn', addAnswer(0), addAnswer(90))
+    connection.next('TxnOffsetCommit', offsetCommitResponse(48), offsetCommitResponse(48))
+    connection.next('AddPartitionsToTxn', addResponse(0), addResponse(90))
     await expect(write([], [offsets])).rejects.toMatchObject({
       reason: { kind: 'failed' },
       message: expect.stringContaining('(48)'),
@@ -241,7 +241,7 @@ describe('a failure', () => {
     })
     connection.always(
       'DescribeTransactions',
-      describeAnswer(() => ({ state: 'PrepareAbort' })),
+      describeResponse(() => ({ state: 'PrepareAbort' })),
     )
     await expect(end(false)).rejects.toMatchObject({
       reason: { kind: 'failed' },
@@ -292,7 +292,7 @@ describe('after a lost response', () => {
       const { cluster, connection, runtime } = begin()
       connection.always(
         'DescribeTransactions',
-        describeAnswer(() => changes),
+        describeResponse(() => changes),
       )
       expect(await runtime.settle(raiseEpoch(cluster, role, pair, cluster.deadline(1)))).toBeUndefined()
       await runtime.settle(fenceGroups(cluster, role, pair, ['g'], cluster.deadline(1)))
@@ -306,10 +306,10 @@ describe('records that an earlier transaction left open', () => {
     const { connection, write, found } = begin('my-jobs', 'audit')
     connection.next(
       'DescribeProducers',
-      producersAnswer({}),
-      producersAnswer(),
-      producersAnswer(),
-      producersAnswer({ transactionStart: 9n }),
+      producersResponse({}),
+      producersResponse(),
+      producersResponse(),
+      producersResponse({ transactionStart: 9n }),
     )
     await write([entry, other, { ...entry, topic: 'audit' }, { ...entry, topic: 'uncovered' }])
     expect(found).toEqual(['my-jobs-1@0', 'my-jobs-2@0', 'audit-1@9'])
@@ -340,7 +340,7 @@ describe('records that an earlier transaction left open', () => {
   ])('are aborted only if their outcome is unknown: they %s', async (_, commit, producer, aborts) => {
     const { connection, write, lastCommits } = begin('my-jobs')
     lastCommits.set('my-jobs-1', { ...pair, nextSequence: 2, ...commit })
-    connection.next('DescribeProducers', producersAnswer(producer))
+    connection.next('DescribeProducers', producersResponse(producer))
     await write()
     expect(connection.of('EndTxn')).toHaveLength(aborts)
   })
@@ -351,7 +351,7 @@ describe('records that an earlier transaction left open', () => {
   ])('fail a transaction that already holds %s', async (_, entries, groups) => {
     const { connection, write } = begin('my-jobs')
     await write(entries, groups)
-    connection.next('DescribeProducers', producersAnswer({}))
+    connection.next('DescribeProducers', producersResponse({}))
     await expect(write()).rejects.toMatchObject({
       reason: { kind: 'failed' },
       message: expect.stringContaining('without a marker'),
@@ -360,7 +360,7 @@ describe('records that an earlier transaction left open', () => {
 
   test('fail the transaction if a copy of their abort may still arrive', async () => {
     const { connection, write } = begin('my-jobs')
-    connection.next('DescribeProducers', producersAnswer({})).next('EndTxn', lost)
+    connection.next('DescribeProducers', producersResponse({})).next('EndTxn', lost)
     await expect(write()).rejects.toThrow('EndTxn(abort) was lost')
   })
 

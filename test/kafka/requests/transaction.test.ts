@@ -7,10 +7,10 @@ import { producerEpoch, Transaction } from '../../../src/kafka/requests/transact
 import { lost, unreachable } from '../../support/scripted-connection.js'
 import type { World } from './support.js'
 import {
-  addAnswer,
-  offsetCommitAnswer,
+  addResponse,
+  offsetCommitResponse,
   pair,
-  produceAnswer,
+  produceResponse,
   record,
   requestTimeoutMs,
   role,
@@ -50,7 +50,7 @@ const sequencesOf = ({ connection }: World): number[] =>
 describe('the order of requests (I11, add before produce)', () => {
   test('Produce follows a successful AddPartitionsToTxn, and EndTxn comes last', async () => {
     const { connection, transaction } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(0, 100n))
+    connection.next('AddPartitionsToTxn', addResponse(0)).next('Produce', produceResponse(0, 100n))
     connection.next('EndTxn', { errorCode: 0 })
     expect(await transaction.send([entry], deadline)).toEqual([[100n, 101n]])
     await transaction.end(true, deadline)
@@ -60,8 +60,8 @@ describe('the order of requests (I11, add before produce)', () => {
 
   test('on error 51, AddPartitionsToTxn is retried eight times at once, then with backoff, and Produce waits', async () => {
     const { connection, runtime, transaction } = begin()
-    connection.next('AddPartitionsToTxn', ...Array.from({ length: 15 }, () => addAnswer(51)), addAnswer(0))
-    connection.next('Produce', produceAnswer(0))
+    connection.next('AddPartitionsToTxn', ...Array.from({ length: 15 }, () => addResponse(51)), addResponse(0))
+    connection.next('Produce', produceResponse(0))
     const sent = watched(transaction.send([entry], deadline))
     await runtime.advance(100)
     expect(sent.now().state).toBe('fulfilled')
@@ -75,8 +75,8 @@ describe('the order of requests (I11, add before produce)', () => {
   test('a partition is added only once, and counts as added from the first attempt', async () => {
     const { connection, runtime, transaction } = begin()
     connection
-      .next('AddPartitionsToTxn', addAnswer(51), addAnswer(51), addAnswer(0))
-      .always('Produce', produceAnswer(0))
+      .next('AddPartitionsToTxn', addResponse(51), addResponse(51), addResponse(0))
+      .always('Produce', produceResponse(0))
     const startedAt = runtime.monotonicNow()
     const sent = watched(transaction.send([entry], deadline))
     await runtime.advance(10)
@@ -90,7 +90,7 @@ describe('the order of requests (I11, add before produce)', () => {
   test('TxnOffsetCommit goes out only after AddOffsetsToTxn answered 0', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.next('AddOffsetsToTxn', { errorCode: 51 }, { errorCode: 0 })
-    connection.next('TxnOffsetCommit', offsetCommitAnswer(0)).next('EndTxn', { errorCode: 0 })
+    connection.next('TxnOffsetCommit', offsetCommitResponse(0)).next('EndTxn', { errorCode: 0 })
     const sent = watched(transaction.sendOffsets(offsets, deadline))
     await runtime.advance(5)
     expect(sent.now().state).toBe('fulfilled')
@@ -126,10 +126,10 @@ describe('the order of requests (I11, add before produce)', () => {
 describe('records and offsets', () => {
   test('are sent concurrently, once the partitions were added', async () => {
     const { connection, transaction, runtime } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(0)).next('AddOffsetsToTxn', { errorCode: 0 })
-    connection.next('TxnOffsetCommit', offsetCommitAnswer(0)).next('Produce', async (seen) => {
+    connection.next('AddPartitionsToTxn', addResponse(0)).next('AddOffsetsToTxn', { errorCode: 0 })
+    connection.next('TxnOffsetCommit', offsetCommitResponse(0)).next('Produce', async (seen) => {
       await sleep(runtime, 100)
-      return produceAnswer(0, 100n)(seen)
+      return produceResponse(0, 100n)(seen)
     })
     const written = watched(transaction.write([entry], [offsets], deadline))
     await runtime.advance(50)
@@ -141,8 +141,8 @@ describe('records and offsets', () => {
 
   test('fail with one error that lists the refused records and the refused offsets of every group', async () => {
     const { connection, transaction, runtime } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(0)).always('AddOffsetsToTxn', { errorCode: 0 })
-    connection.next('Produce', produceAnswer(87)).always('TxnOffsetCommit', offsetCommitAnswer(12))
+    connection.next('AddPartitionsToTxn', addResponse(0)).always('AddOffsetsToTxn', { errorCode: 0 })
+    connection.next('Produce', produceResponse(87)).always('TxnOffsetCommit', offsetCommitResponse(12))
     const written = watched(transaction.write([entry], [offsets, { ...offsets, consumerGroupId: 'h' }], deadline))
     await runtime.advance(5)
     expect(reasonOf(written.now().error)).toMatchObject({
@@ -157,11 +157,11 @@ describe('records and offsets', () => {
 
   test('fail only after both have settled, and fencing takes precedence over other errors', async () => {
     const { connection, transaction, runtime } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(0)).next('AddOffsetsToTxn', { errorCode: 0 })
-    connection.next('Produce', produceAnswer(87))
+    connection.next('AddPartitionsToTxn', addResponse(0)).next('AddOffsetsToTxn', { errorCode: 0 })
+    connection.next('Produce', produceResponse(87))
     connection.next('TxnOffsetCommit', async (seen) => {
       await sleep(runtime, 500)
-      return offsetCommitAnswer(90)(seen)
+      return offsetCommitResponse(90)(seen)
     })
     const written = watched(transaction.write([entry], [offsets], deadline))
     await runtime.advance(400)
@@ -206,9 +206,9 @@ describe('AddPartitionsToTxn', () => {
 
   test('is retried on UNKNOWN_TOPIC_OR_PARTITION, and so is TxnOffsetCommit', async () => {
     const { connection, transaction, runtime } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(3), addAnswer(0)).next('Produce', produceAnswer(0))
+    connection.next('AddPartitionsToTxn', addResponse(3), addResponse(0)).next('Produce', produceResponse(0))
     connection.next('AddOffsetsToTxn', { errorCode: 0 })
-    connection.next('TxnOffsetCommit', offsetCommitAnswer(3), offsetCommitAnswer(0))
+    connection.next('TxnOffsetCommit', offsetCommitResponse(3), offsetCommitResponse(0))
     const sent = watched(transaction.send([entry], deadline).then(() => transaction.sendOffsets(offsets, deadline)))
     await runtime.advance(100)
     expect(sent.now().state).toBe('fulfilled')
@@ -216,14 +216,14 @@ describe('AddPartitionsToTxn', () => {
 
   test.each([47, 49, 90])('reports error %d as fenced', async (errorCode) => {
     const { connection, transaction } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(errorCode))
+    connection.next('AddPartitionsToTxn', addResponse(errorCode))
     expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'fenced' })
     expect(connection.of('Produce')).toEqual([])
   })
 
   test('is retried after a lost response, without tainting the epoch', async () => {
     const { connection, runtime, transaction, epoch } = begin()
-    connection.next('AddPartitionsToTxn', lost, addAnswer(0)).next('Produce', produceAnswer(0))
+    connection.next('AddPartitionsToTxn', lost, addResponse(0)).next('Produce', produceResponse(0))
     const sent = watched(transaction.send([entry], deadline))
     await runtime.advance(100)
     expect(sent.now().state).toBe('fulfilled')
@@ -251,7 +251,7 @@ describe('AddPartitionsToTxn', () => {
 describe('Produce (I9, unknown outcome)', () => {
   test('is retried with the same batch after a lost response or a timeout, and success leaves the epoch untainted', async () => {
     const { connection, runtime, transaction, epoch } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', lost, 'silent', produceAnswer(0, 40n))
+    connection.next('AddPartitionsToTxn', addResponse(0)).next('Produce', lost, 'silent', produceResponse(0, 40n))
     const sent = watched(transaction.send([entry], deadline))
     await runtime.advance(2 * requestTimeoutMs)
     expect(sent.now()).toEqual({ state: 'fulfilled', value: [[40n, 41n]] })
@@ -263,7 +263,7 @@ describe('Produce (I9, unknown outcome)', () => {
 
   test('that gets no response taints the epoch, and its sequence numbers are not reused', async () => {
     const { connection, runtime, transaction, epoch } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(0)).always('Produce', 'silent')
+    connection.next('AddPartitionsToTxn', addResponse(0)).always('Produce', 'silent')
     const sent = watched(transaction.send([entry], { expiresAt: runtime.monotonicNow() + 1_500 }))
     await runtime.advance(2_000)
     expect(reasonOf(sent.now().error)).toEqual({ kind: 'failed' })
@@ -273,7 +273,7 @@ describe('Produce (I9, unknown outcome)', () => {
 
   test('that was never sent frees its sequence numbers and does not taint the epoch', async () => {
     const { connection, runtime, transaction, epoch } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(0)).always('Produce', unreachable)
+    connection.next('AddPartitionsToTxn', addResponse(0)).always('Produce', unreachable)
     const sent = watched(transaction.send([entry], { expiresAt: runtime.monotonicNow() + 500 }))
     await runtime.advance(600)
     expect(reasonOf(sent.now().error)).toEqual({ kind: 'failed' })
@@ -284,7 +284,7 @@ describe('Produce (I9, unknown outcome)', () => {
   test('is not sent after the deadline: the send fails, but the epoch is not tainted', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     const shortly = { expiresAt: runtime.monotonicNow() + 500 }
-    connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(0))
+    connection.next('AddPartitionsToTxn', addResponse(0)).next('Produce', produceResponse(0))
     await transaction.send([entry], shortly)
     runtime.leap(600)
     const sent = watched(transaction.send([entry], shortly))
@@ -298,7 +298,9 @@ describe('Produce (I9, unknown outcome)', () => {
 
   test('that is refused frees its sequence numbers and names the records at fault', async () => {
     const { connection, transaction, epoch } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(87, -1n, [1]), produceAnswer(0))
+    connection
+      .next('AddPartitionsToTxn', addResponse(0))
+      .next('Produce', produceResponse(87, -1n, [1]), produceResponse(0))
     const error = await failed(transaction.send([entry], deadline))
     expect(reasonOf(error)).toMatchObject({ kind: 'refused', refusals: [{ kafkaCode: 87, recordIndexes: [1] }] })
     expect(epoch.taint).toBeUndefined()
@@ -308,7 +310,7 @@ describe('Produce (I9, unknown outcome)', () => {
 
   test('that is refused after a lost response taints the epoch', async () => {
     const { connection, runtime, transaction, epoch } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', lost, produceAnswer(10))
+    connection.next('AddPartitionsToTxn', addResponse(0)).next('Produce', lost, produceResponse(10))
     const sent = watched(transaction.send([entry], deadline))
     await runtime.advance(500)
     expect(reasonOf(sent.now().error)).toMatchObject({ kind: 'refused' })
@@ -317,27 +319,27 @@ describe('Produce (I9, unknown outcome)', () => {
 
   test('fails and taints the epoch on a duplicate with an unknown offset (error 46)', async () => {
     const { connection, transaction, epoch } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(46))
+    connection.next('AddPartitionsToTxn', addResponse(0)).next('Produce', produceResponse(46))
     expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'failed' })
     expect(epoch.taint).toBeDefined()
   })
 
   test.each([47, 49, 90])('reports error %d as fenced', async (errorCode) => {
     const { connection, transaction } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(errorCode))
+    connection.next('AddPartitionsToTxn', addResponse(0)).next('Produce', produceResponse(errorCode))
     expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'fenced' })
   })
 
   test('sends AddPartitionsToTxn again after error 48, and reports fencing if that gets error 90', async () => {
     const { connection, transaction } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(0), addAnswer(90)).next('Produce', produceAnswer(48))
+    connection.next('AddPartitionsToTxn', addResponse(0), addResponse(90)).next('Produce', produceResponse(48))
     expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'fenced' })
     expect(connection.order).toEqual(['AddPartitionsToTxn', 'Produce', 'AddPartitionsToTxn'])
   })
 
   test('is retried with the same batch after error 48 if AddPartitionsToTxn then succeeds', async () => {
     const { connection, transaction, epoch } = begin()
-    connection.always('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(48), produceAnswer(0, 9n))
+    connection.always('AddPartitionsToTxn', addResponse(0)).next('Produce', produceResponse(48), produceResponse(0, 9n))
     expect(await transaction.send([entry], deadline)).toEqual([[9n, 10n]])
     const batches = connection.of('Produce').map(({ request }) => request.topics[0]?.partitions[0]?.batch)
     expect(new Set(batches).size).toBe(1)
@@ -346,7 +348,7 @@ describe('Produce (I9, unknown outcome)', () => {
 
   test('fails and taints the epoch on a second error 48', async () => {
     const { connection, transaction, epoch } = begin()
-    connection.always('AddPartitionsToTxn', addAnswer(0)).always('Produce', produceAnswer(48))
+    connection.always('AddPartitionsToTxn', addResponse(0)).always('Produce', produceResponse(48))
     expect(reasonOf(await failed(transaction.send([entry], deadline)))).toEqual({ kind: 'failed' })
     expect(connection.of('Produce')).toHaveLength(2)
     expect(epoch.taint).toBeDefined()
@@ -355,10 +357,10 @@ describe('Produce (I9, unknown outcome)', () => {
   test('taints the epoch if one partition gets no response and another gets error 48', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     const other = { topic: 'jobs', partition: 2, records: [record('c')] }
-    connection.always('AddPartitionsToTxn', addAnswer(0))
+    connection.always('AddPartitionsToTxn', addResponse(0))
     // One leader, one request: partition 1 is answered 48, partition 2 is left out for ever.
     connection.always('Produce', ({ request }) => ({
-      topics: produceAnswer(48)({ request } as never).topics.map(({ topic, partitions }) => ({
+      topics: produceResponse(48)({ request } as never).topics.map(({ topic, partitions }) => ({
         topic,
         partitions: partitions.filter(({ partition }) => partition === 1),
       })),
@@ -371,7 +373,7 @@ describe('Produce (I9, unknown outcome)', () => {
 
   test('goes in one request to each leader, with all its partitions', async () => {
     const { connection, transaction } = begin()
-    connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(0))
+    connection.next('AddPartitionsToTxn', addResponse(0)).next('Produce', produceResponse(0))
     const at = (partition: number): PartitionRecords => ({ topic: 'jobs', partition, records: [record('x')] })
     await transaction.send([at(0), at(1), at(3)], deadline)
     expect(connection.of('Produce')).toHaveLength(1)
@@ -383,10 +385,10 @@ describe('Produce (I9, unknown outcome)', () => {
   test('splits records that exceed one batch, in order and with consecutive sequence numbers', async () => {
     const { connection, transaction } = begin()
     let base = 0n
-    connection.next('AddPartitionsToTxn', addAnswer(0)).always('Produce', (seen) => {
-      const answer = produceAnswer(0, base)(seen)
+    connection.next('AddPartitionsToTxn', addResponse(0)).always('Produce', (seen) => {
+      const response = produceResponse(0, base)(seen)
       base += BigInt(seen.request.topics[0]?.partitions[0]?.batch.records.length ?? 0)
-      return answer
+      return response
     })
     const records = Array.from({ length: 5 }, (_, index) => record(String(index).repeat(400_000)))
     expect(await transaction.send([{ ...entry, records }], deadline)).toEqual([[0n, 1n, 2n, 3n, 4n]])
@@ -401,9 +403,9 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
     ],
   })
 
-  async function unanswered(): Promise<ReturnType<typeof begin>> {
+  async function withoutResponse(): Promise<ReturnType<typeof begin>> {
     const begun = begin()
-    begun.connection.next('AddPartitionsToTxn', addAnswer(0)).always('Produce', lost)
+    begun.connection.next('AddPartitionsToTxn', addResponse(0)).always('Produce', lost)
     const sent = watched(begun.transaction.send([entry], { expiresAt: begun.runtime.monotonicNow() + 3_000 }))
     await begun.runtime.advance(5_000)
     expect(sent.now().state).toBe('rejected')
@@ -411,7 +413,7 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
   }
 
   test('is aborted by one conditional mint, and not by EndTxn even if that mint is lost', async () => {
-    const { connection, runtime, transaction } = await unanswered()
+    const { connection, runtime, transaction } = await withoutResponse()
     connection.always('DescribeTransactions', lookup(pair.producerEpoch)).always('InitProducerId', lost)
     const ended = watched(transaction.end(false, deadline))
     await runtime.advance(10_000)
@@ -421,7 +423,7 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
   })
 
   test("causes no epoch bump after a takeover, which would abort the successor's transaction", async () => {
-    const { connection, transaction } = await unanswered()
+    const { connection, transaction } = await withoutResponse()
     connection.next('DescribeTransactions', lookup(pair.producerEpoch + 2))
     expect(reasonOf(await failed(transaction.end(false, deadline)))).toEqual({ kind: 'fenced' })
     expect(connection.of('InitProducerId')).toEqual([])
@@ -431,7 +433,7 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
     ['was not sent', { fails: 'not-idle', written: false }],
     ['was refused by a former coordinator', { errorCode: 16, producerId: -1n, producerEpoch: -1 }],
   ] as const)('is aborted after another lookup if the mint %s', async (_, first) => {
-    const { connection, runtime, transaction } = await unanswered()
+    const { connection, runtime, transaction } = await withoutResponse()
     connection.always('DescribeTransactions', lookup(pair.producerEpoch))
     connection.next('InitProducerId', first, { errorCode: 51, producerId: -1n, producerEpoch: -1 })
     const ended = watched(transaction.end(false, deadline))
@@ -441,7 +443,7 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
   })
 
   test('does not mistake the epoch bump of its own refused mint for a takeover', async () => {
-    const { connection, runtime, transaction } = await unanswered()
+    const { connection, runtime, transaction } = await withoutResponse()
     connection.next('DescribeTransactions', lookup(pair.producerEpoch), lookup(pair.producerEpoch + 1, 'CompleteAbort'))
     connection.next('InitProducerId', { errorCode: 16, producerId: -1n, producerEpoch: -1 })
     const ended = watched(transaction.end(false, deadline))
@@ -451,7 +453,7 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
   })
 
   test('causes no epoch bump if a takeover happens during a slow lookup', async () => {
-    const { connection, runtime, transaction } = await unanswered()
+    const { connection, runtime, transaction } = await withoutResponse()
     const slow = () => sleep(runtime, 900).then(() => lookup(pair.producerEpoch))
     connection.next('DescribeTransactions', slow, lookup(pair.producerEpoch + 2))
     connection.always('InitProducerId', { errorCode: 51, producerId: -1n, producerEpoch: -1 })
@@ -462,7 +464,7 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
   })
 
   test('is aborted even if every lookup is slow', async () => {
-    const { connection, runtime, transaction } = await unanswered()
+    const { connection, runtime, transaction } = await withoutResponse()
     connection.always('DescribeTransactions', () => sleep(runtime, 900).then(() => lookup(pair.producerEpoch)))
     connection.always('InitProducerId', { errorCode: 51, producerId: -1n, producerEpoch: -1 })
     const ended = watched(transaction.end(false, deadline))
@@ -473,7 +475,7 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
 
   test('does not fail a successful commit, even if its groups cannot be fenced afterwards', async () => {
     const { connection, runtime, transaction } = begin()
-    connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', lost, offsetCommitAnswer(0))
+    connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', lost, offsetCommitResponse(0))
     connection.next('EndTxn', { errorCode: 0 }).always('DescribeTransactions', lost)
     const ended = watched(transaction.sendOffsets(offsets, deadline).then(() => transaction.end(true, deadline)))
     await runtime.advance(10_000)
@@ -485,7 +487,7 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
 describe('EndTxn (I9, unknown outcome)', () => {
   async function sent(): Promise<ReturnType<typeof begin>> {
     const begun = begin()
-    begun.connection.next('AddPartitionsToTxn', addAnswer(0)).next('Produce', produceAnswer(0))
+    begun.connection.next('AddPartitionsToTxn', addResponse(0)).next('Produce', produceResponse(0))
     await begun.transaction.send([entry], deadline)
     return begun
   }
@@ -575,7 +577,7 @@ describe('EndTxn (I9, unknown outcome)', () => {
 
   test('taints the epoch if the abort of a transaction with only offsets gets error 48', async () => {
     const { connection, transaction, epoch } = begin()
-    connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitAnswer(0))
+    connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitResponse(0))
     connection.next('EndTxn', { errorCode: 48 })
     await transaction.sendOffsets(offsets, deadline)
     await transaction.end(false, deadline)
@@ -606,7 +608,7 @@ describe('TxnOffsetCommit (I9, unknown outcome)', () => {
   })
 
   test.each([
-    ['that succeeds only on a retry', [lost, offsetCommitAnswer(0)], 'fulfilled'],
+    ['that succeeds only on a retry', [lost, offsetCommitResponse(0)], 'fulfilled'],
     ['that gets no response', ['silent', 'silent', 'silent', 'silent'], 'rejected'],
     [
       'that is lost, and whose retry fails to authenticate,',
@@ -624,7 +626,7 @@ describe('TxnOffsetCommit (I9, unknown outcome)', () => {
 
   test('names the partition that was refused', async () => {
     const { connection, transaction, epoch } = begin()
-    connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitAnswer(12))
+    connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitResponse(12))
     const error = await failed(transaction.sendOffsets(offsets, deadline))
     expect(reasonOf(error)).toMatchObject({
       kind: 'refused',
@@ -635,13 +637,13 @@ describe('TxnOffsetCommit (I9, unknown outcome)', () => {
 
   test('reports error 90 as fenced', async () => {
     const { connection, transaction } = begin()
-    connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitAnswer(90))
+    connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitResponse(90))
     expect(reasonOf(await failed(transaction.sendOffsets(offsets, deadline)))).toEqual({ kind: 'fenced' })
   })
 
   test('looks up the group coordinator by the group id', async () => {
     const { connection, transaction } = begin()
-    connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitAnswer(0))
+    connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitResponse(0))
     await transaction.sendOffsets(offsets, deadline)
     expect(connection.of('FindCoordinator').map(({ request }) => [request.keyType, request.key])).toEqual([
       ['transaction', role],
@@ -653,7 +655,7 @@ describe('TxnOffsetCommit (I9, unknown outcome)', () => {
 test('a batch that was prepared but never sent consumes no sequence number', async () => {
   const cluster = begin()
   const { connection, epoch, transaction } = cluster
-  connection.next('AddPartitionsToTxn', addAnswer(29), addAnswer(0)).next('Produce', produceAnswer(0))
+  connection.next('AddPartitionsToTxn', addResponse(29), addResponse(0)).next('Produce', produceResponse(0))
   await failed(transaction.send([entry], deadline))
   await new Transaction(cluster, epoch).send([entry], deadline)
   expect(sequencesOf(cluster)).toEqual([0])

@@ -14,7 +14,7 @@ import { projectPath } from '../../support/project-root.js'
 import { apiKeys, encodeRequest, framed, WireWriter } from '../../support/wire.js'
 
 /** The hand-made side of a message, whose tagged sections each hold one unknown field. */
-class Answer extends WireWriter {
+class Reply extends WireWriter {
   override tags(): this {
     return this.unsignedVarint(1).unsignedVarint(99).unsignedVarint(3).bytes(Buffer.from('new'))
   }
@@ -24,7 +24,7 @@ interface Case<A extends ApiName> {
   readonly version: number
   readonly request: ApiRequest<A>
   readonly body: WireWriter
-  readonly answer: WireWriter
+  readonly responseBody: WireWriter
   readonly response: ApiResponse<A>
 }
 
@@ -37,8 +37,8 @@ function body(): WireWriter {
 }
 
 /** An answer with its header's tagged fields and the throttle time that most begin with. */
-function throttled(): Answer {
-  return new Answer().tags().int32(throttleMs)
+function throttled(): Reply {
+  return new Reply().tags().int32(throttleMs)
 }
 
 const batch = {
@@ -55,7 +55,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
     version: 3,
     request: { api: 'ApiVersions' },
     body: body().compactString('mandate').compactString(manifest.version).tags(),
-    answer: new Answer()
+    responseBody: new Reply()
       .int16(0)
       .compactArray([[18, 0, 4]], (writer, range) => {
         for (const number of range) writer.int16(number)
@@ -65,7 +65,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .unsignedVarint(2)
       .unsignedVarint(2)
       .unsignedVarint(26)
-      .bytes(new Answer().compactArray(['transaction.version'], featureLevels).toBuffer())
+      .bytes(new Reply().compactArray(['transaction.version'], featureLevels).toBuffer())
       .unsignedVarint(99)
       .unsignedVarint(0),
     response: {
@@ -82,7 +82,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .boolean(false)
       .boolean(false)
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray([1], (writer, id) => writer.int32(id).compactString('h').int32(9092).compactString(null).tags())
       .compactString('cluster')
       .int32(1)
@@ -119,7 +119,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .int8(1)
       .compactArray(['role'], (writer, key) => writer.compactString(key))
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['role'], (writer, key) => {
         writer.compactString(key).int32(3).compactString('h').int32(9094).int16(0).compactString(null).tags()
       })
@@ -133,7 +133,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .int8(1)
       .compactArray(['role', 'other'], (writer, key) => writer.compactString(key))
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['role', 'other'], (writer, key) => {
         const [id, host, errorCode] = key === 'role' ? ([3, 'h', 0] as const) : ([-1, '', 15] as const)
         writer.compactString(key).int32(id).compactString(host).int32(9094).int16(errorCode).compactString(null).tags()
@@ -150,7 +150,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
     version: 4,
     request: { api: 'InitProducerId', ...identity, transactionTimeoutMs: 30_000 },
     body: body().compactString('role').int32(30_000).int64(4242n).int16(7).tags(),
-    answer: throttled()
+    responseBody: throttled()
       .int16(0)
       .int64(2n ** 60n)
       .int16(32767)
@@ -169,7 +169,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
         writer.tags()
       })
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['a'], (writer, topic) =>
         errorsOfTopic(writer, topic, [
           [0, 55],
@@ -193,7 +193,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
     version: 3,
     request: { api: 'AddOffsetsToTxn', ...identity, groupId: 'g' },
     body: body().compactString('role').int64(4242n).int16(7).compactString('g').tags(),
-    answer: throttled().int16(51).tags(),
+    responseBody: throttled().int16(51).tags(),
     response: { errorCode: 51 },
   },
   Produce: {
@@ -220,7 +220,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
         writer.tags()
       })
       .tags(),
-    answer: new Answer()
+    responseBody: new Reply()
       .tags()
       .compactArray(['a'], (writer, topic) => {
         writer.compactString(topic)
@@ -254,7 +254,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
     version: 4,
     request: { api: 'EndTxn', ...identity, committed: true },
     body: body().compactString('role').int64(4242n).int16(7).boolean(true).tags(),
-    answer: throttled().int16(90).tags(),
+    responseBody: throttled().int16(90).tags(),
     response: { errorCode: 90 },
   },
   TxnOffsetCommit: {
@@ -300,7 +300,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
         writer.tags()
       })
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['a'], (writer, topic) => errorsOfTopic(writer, topic, [[1, 16]]))
       .tags(),
     response: { topics: [{ topic: 'a', partitions: [{ partition: 1, errorCode: 16 }] }] },
@@ -341,7 +341,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .compactArray([], () => {})
       .compactString('')
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .int16(0)
       .int32(0)
       .compactArray(['a'], (writer, topic) => {
@@ -418,7 +418,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
         writer.tags()
       })
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['a'], (writer, topic) => {
         writer.compactString(topic)
         writer.compactArray([0], (partition, index) => {
@@ -441,7 +441,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
     body: body()
       .compactArray(['role'], (writer, id) => writer.compactString(id))
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['role'], (writer, id) => {
         writer.int16(0).compactString(id).compactString('Ongoing').int32(30_000).int64(5n).int64(4242n).int16(7)
         writer.compactArray(['a'], (topicWriter, topic) => {
@@ -488,7 +488,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .int32(4000)
       .boolean(false)
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['a'], (writer, topic) => {
         writer.compactString(topic).int16(36).compactString('exists').int32(-1).int16(-1)
         writer.compactArray(['cleanup.policy'], (config, name) => {
@@ -507,7 +507,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .boolean(false)
       .boolean(false)
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['a'], (writer, topic) => {
         writer.int16(0).compactString(null).int8(2).compactString(topic)
         writer.compactArray(['cleanup.policy'], (config, name) => {
@@ -528,7 +528,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .boolean(false)
       .boolean(false)
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['3'], (writer, id) => {
         writer.int16(31).compactString('no').int8(4).compactString(id)
         writer.compactArray([], () => {}).tags()
@@ -544,7 +544,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .compactArray([], () => {})
       .int64(5_000n)
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .int16(0)
       .compactArray(['Odd'], (writer, state) => writer.compactString(state))
       .compactArray(['role'], (writer, id) => writer.compactString(id).int64(4242n).compactString('Ongoing').tags())
@@ -560,7 +560,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
         writer.tags()
       })
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['a'], (writer, topic) => {
         writer.compactString(topic).compactArray([5], (partition, index) => {
           partition.int32(index).int16(0).compactString(null)
@@ -612,7 +612,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .unsignedVarint(1)
       .compactString('')
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .int16(0)
       .int32(0)
       .compactArray(['a'], (writer, topic) => {
@@ -653,7 +653,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .tags()
       .boolean(true)
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['a'], (writer, topic) => {
         writer
           .compactString(topic)
@@ -679,7 +679,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
     version: 5,
     request: { api: 'DescribeGroups', groupId: 'g' },
     body: body().unsignedVarint(2).compactString('g').boolean(false).tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['g'], (writer, group) => {
         writer.int16(0).compactString(group).compactString('Stable').compactString('consumer').compactString('range')
         writer.unsignedVarint(2).compactString('m').compactString(null).compactString('client').compactString('host')
@@ -692,7 +692,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
     version: 0,
     request: { api: 'ConsumerGroupDescribe', groupId: 'g' },
     body: body().unsignedVarint(2).compactString('g').boolean(false).tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['g'], (writer, group) => {
         writer.int16(0).compactString(null).compactString(group).compactString('Stable')
         writer.int32(3).int32(2).compactString('uniform')
@@ -715,7 +715,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
     version: 0,
     request: { api: 'StreamsGroupDescribe', groupId: 'g' },
     body: body().unsignedVarint(2).compactString('g').boolean(false).tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['g'], (writer, group) => {
         writer.int16(0).compactString(null).compactString(group).compactString('Empty').int32(3).int32(2)
         writer.int8(-1).unsignedVarint(1).int32(0).tags()
@@ -727,7 +727,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
     version: 5,
     request: { api: 'ListGroups', type: 'share' },
     body: body().unsignedVarint(1).unsignedVarint(2).compactString('share').tags(),
-    answer: throttled()
+    responseBody: throttled()
       .int16(0)
       .compactArray(['g'], (writer, group) => {
         writer.compactString(group).compactString('protocol').compactString('Stable').compactString('share').tags()
@@ -742,7 +742,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
       .compactArray(['a'], (writer, name) => void writer.compactString(name))
       .int32(7)
       .tags(),
-    answer: throttled()
+    responseBody: throttled()
       .compactArray(['a'], (writer, name) => void writer.compactString(name).int16(29).tags())
       .tags(),
     response: { errorCode: 29 },
@@ -751,7 +751,7 @@ const cases: { readonly [A in ApiName]: Case<A> } = {
     version: 2,
     request: { api: 'DescribeAcls', topic: 'a' },
     body: body().int8(2).compactString('a').int8(2).compactString(null).compactString(null).int8(1).int8(1).tags(),
-    answer: throttled()
+    responseBody: throttled()
       .int16(0)
       .compactString(null)
       .compactArray(['a', '*'], (writer, name) => {
@@ -808,7 +808,7 @@ const lastVersionOfConstantEpoch: Partial<Record<ApiName, number>> = {
 describe.each(Object.keys(cases) as ApiName[])('%s', (name) => {
   // Each name's codec and case fit each other; the compiler cannot follow that through a list of names.
   const codec = codecs[name] as (typeof codecs)['EndTxn']
-  const { version, request, body: expectedBody, answer, response } = cases[name] as Case<'EndTxn'>
+  const { version, request, body: expectedBody, responseBody: reply, response } = cases[name] as Case<'EndTxn'>
 
   test('encodes the request in the wire format of its version', () => {
     const frame = Buffer.concat(encodeFrame(codec, version, request, 77, 'client'))
@@ -820,17 +820,17 @@ describe.each(Object.keys(cases) as ApiName[])('%s', (name) => {
   })
 
   test('reads the answer, unknown tagged fields and the throttle time included', () => {
-    expect(decodePayload(codec, version, answer.toBuffer())).toEqual({ throttleMs, response })
+    expect(decodePayload(codec, version, reply.toBuffer())).toEqual({ throttleMs, response })
   })
 
   test('refuses an answer with a byte too many', () => {
-    expect(() => decodePayload(codec, version, Buffer.concat([answer.toBuffer(), Buffer.alloc(1)]))).toThrow(
+    expect(() => decodePayload(codec, version, Buffer.concat([reply.toBuffer(), Buffer.alloc(1)]))).toThrow(
       MalformedError,
     )
   })
 
   test('refuses an answer that is cut off anywhere', () => {
-    const whole = answer.toBuffer()
+    const whole = reply.toBuffer()
     for (let length = 0; length < whole.length; length += 1) {
       expect(() => decodePayload(codec, version, whole.subarray(0, length))).toThrow(MalformedError)
     }
@@ -846,20 +846,20 @@ test('Metadata requests and decodes a topic’s authorized operations', () => {
     encodeFrame(codecs.Metadata, 12, { api: 'Metadata', topics: [], withAuthorizedOperations: true }, 1, null),
   )
   expect(frame.subarray(-3).toString('hex')).toBe('000100')
-  const answer = body()
+  const reply = body()
     .tags()
     .int32(0)
     .compactArray([], () => {})
     .compactString(null)
     .int32(1)
-  answer.compactArray(['a'], (writer, topic) => {
+  reply.compactArray(['a'], (writer, topic) => {
     writer.int16(0).compactString(topic).bytes(Buffer.alloc(16)).boolean(false)
     writer
       .compactArray([], () => {})
       .int32(0b1_1000)
       .tags()
   })
-  const { response } = decodePayload(codecs.Metadata, 12, answer.tags().toBuffer())
+  const { response } = decodePayload(codecs.Metadata, 12, reply.tags().toBuffer())
   expect(response.topics).toEqual([{ errorCode: 0, topic: 'a', partitions: [], authorizedOperations: 24 }])
 })
 

@@ -54,17 +54,17 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
   }
 
   /** Asks again while `codeOf` the answer says that the broker is not ready yet. */
-  async function ready<Answer>(ask: () => Promise<Answer>, codeOf: (answer: Answer) => number): Promise<Answer> {
+  async function ready<Reply>(ask: () => Promise<Reply>, codeOf: (response: Reply) => number): Promise<Reply> {
     for (;;) {
-      const answer = await ask()
-      if (!notYet.includes(codeOf(answer))) return answer
+      const response = await ask()
+      if (!notYet.includes(codeOf(response))) return response
       await pause(5)
     }
   }
 
-  const errorCode = (answer: { readonly errorCode: number }): number => answer.errorCode
-  const firstError = (answer: ApiResponse<'AddPartitionsToTxn'>): number =>
-    answer.topics[0]?.partitions[0]?.errorCode ?? 0
+  const errorCode = (response: { readonly errorCode: number }): number => response.errorCode
+  const firstError = (response: ApiResponse<'AddPartitionsToTxn'>): number =>
+    response.topics[0]?.partitions[0]?.errorCode ?? 0
 
   async function mint(): Promise<{ transactionalId: string; producerId: bigint; producerEpoch: number }> {
     const find: ApiRequest<'FindCoordinator'> = { api: 'FindCoordinator', keyType: 'transaction', key: role }
@@ -77,9 +77,9 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
 
   async function highWatermark(): Promise<bigint> {
     const partitions = [{ partition: 0, currentLeaderEpoch: -1, at: 'latest' as const }]
-    const [answer] = (await send({ api: 'ListOffsets', topic, partitions })).partitions
-    expect(answer).toMatchObject({ partition: 0, errorCode: 0 })
-    return answer?.offset ?? -1n
+    const [response] = (await send({ api: 'ListOffsets', topic, partitions })).partitions
+    expect(response).toMatchObject({ partition: 0, errorCode: 0 })
+    return response?.offset ?? -1n
   }
 
   function fetch(offset: bigint, lastFetchedEpoch = -1): Promise<ApiResponse<'Fetch'>> {
@@ -130,19 +130,19 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
   })
 
   test('ApiVersions says which versions and which features there are', async () => {
-    const answer = await send({ api: 'ApiVersions' })
-    expect(answer.errorCode).toBe(0)
-    expect(answer.apis).toContainEqual(expect.objectContaining({ apiKey: 65, minVersion: 0 }))
-    if (resolveKind(kind).zooKeeper) expect(answer.features.size).toBe(0)
-    else expect(answer.features.get('metadata.version')).toBeGreaterThan(0)
+    const response = await send({ api: 'ApiVersions' })
+    expect(response.errorCode).toBe(0)
+    expect(response.apis).toContainEqual(expect.objectContaining({ apiKey: 65, minVersion: 0 }))
+    if (resolveKind(kind).zooKeeper) expect(response.features.size).toBe(0)
+    else expect(response.features.get('metadata.version')).toBeGreaterThan(0)
   })
 
   test('Metadata returns a topic’s leader, and error 3 for a missing topic without creating it', async () => {
     const missing = freshName('missing')
     for (let round = 0; round < 2; round += 1) {
-      const answer = await send({ api: 'Metadata', topics: [topic, missing] })
-      expect(answer.brokers).toContainEqual(leader)
-      const found = answer.topics.find((it) => it.topic === topic)
+      const response = await send({ api: 'Metadata', topics: [topic, missing] })
+      expect(response.brokers).toContainEqual(leader)
+      const found = response.topics.find((it) => it.topic === topic)
       expect(found?.errorCode).toBe(0)
       expect(found?.partitions.map(({ partition }) => partition).sort()).toEqual([0, 1])
       expect(found?.partitions.find(({ partition }) => partition === 0)).toMatchObject({
@@ -151,7 +151,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
         replicas: [leader.id],
         inSyncReplicas: [leader.id],
       })
-      expect(answer.topics.find((it) => it.topic === missing)).toMatchObject({ errorCode: 3, partitions: [] })
+      expect(response.topics.find((it) => it.topic === missing)).toMatchObject({ errorCode: 3, partitions: [] })
     }
   })
 
@@ -213,7 +213,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     }
     const committed = await ready(
       () => send(commit),
-      (answer) => answer.topics[0]?.partitions[0]?.errorCode ?? 0,
+      (response) => response.topics[0]?.partitions[0]?.errorCode ?? 0,
     )
     expect(committed).toEqual({ topics: [{ topic, partitions: [{ partition: 1, errorCode: 0 }] }] })
 
@@ -280,8 +280,8 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     }
     const outcomes: string[] = []
     for (let offset = start; outcomes.length < 2; ) {
-      const answer = await fetch(offset)
-      for (const { control, lastOffset } of answer.partitions[0]?.batches ?? []) {
+      const response = await fetch(offset)
+      for (const { control, lastOffset } of response.partitions[0]?.batches ?? []) {
         if (control !== undefined) outcomes.push(control)
         offset = lastOffset + 1n
       }

@@ -15,7 +15,13 @@ import { ManualClock } from '../../../src/testing/clock.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { WireWriter } from '../../support/wire.js'
 import type { Ranges, Script, ScriptedBroker } from './scripted-broker.js'
-import { answerVersions, endTxnAnswer, startScriptedBroker, usualRanges, versionsAnswer } from './scripted-broker.js'
+import {
+  endTxnResponse,
+  respondWithVersions,
+  startScriptedBroker,
+  usualRanges,
+  versionsResponse,
+} from './scripted-broker.js'
 
 const cleanUps: (() => Promise<void> | void)[] = []
 
@@ -72,10 +78,10 @@ async function setUp(
     complaints,
     sockets,
     send: (channel = 'work', extra = {}) => {
-      const answer = connection.request(node, channel, endTxn, { expiresAt: runtime.monotonicNow() + 5000, ...extra })
+      const response = connection.request(node, channel, endTxn, { expiresAt: runtime.monotonicNow() + 5000, ...extra })
       // A test judges a failure after it has moved the clock.
-      answer.catch(() => {})
-      return answer
+      response.catch(() => {})
+      return response
     },
   }
 }
@@ -100,8 +106,8 @@ async function rejectedByNow(promise: Promise<unknown>): Promise<RequestFailure 
   return failure
 }
 
-const answering: Script = (request) => {
-  if (!answerVersions(request)) request.answer(endTxnAnswer(0))
+const responding: Script = (request) => {
+  if (!respondWithVersions(request)) request.respond(endTxnResponse(0))
 }
 
 describe('the option kafka', () => {
@@ -144,11 +150,11 @@ describe('connections', () => {
     let code = 0
     const { broker, send } = await setUp({
       script: (request) => {
-        if (!answerVersions(request)) request.answer(endTxnAnswer(code++))
+        if (!respondWithVersions(request)) request.respond(endTxnResponse(code++))
       },
     })
-    const answers = await Promise.all(Array.from({ length: 20 }, () => send()))
-    expect(answers.map(({ errorCode }) => errorCode)).toEqual(Array.from({ length: 20 }, (_, index) => index))
+    const responses = await Promise.all(Array.from({ length: 20 }, () => send()))
+    expect(responses.map(({ errorCode }) => errorCode)).toEqual(Array.from({ length: 20 }, (_, index) => index))
     expect(broker.sockets).toHaveLength(1)
   })
 
@@ -162,7 +168,7 @@ describe('connections', () => {
       .toBuffer()
     const { broker, connection, node, sockets, send } = await setUp({
       script: (request) => {
-        if (!answerVersions(request)) request.answer(request.api === 'Fetch' ? emptyFetch : endTxnAnswer(0))
+        if (!respondWithVersions(request)) request.respond(request.api === 'Fetch' ? emptyFetch : endTxnResponse(0))
       },
       config: {
         socketFactory: ({ host, port, onConnect }) => {
@@ -193,14 +199,14 @@ describe('connections', () => {
     const first = send()
     const second = send()
     const requests = [await broker.taken('EndTxn'), await broker.taken('EndTxn')]
-    for (const [index, request] of requests.entries()) request.answer(endTxnAnswer(index))
+    for (const [index, request] of requests.entries()) request.respond(endTxnResponse(index))
     expect([await first, await second]).toEqual([{ errorCode: 0 }, { errorCode: 1 }])
   })
 
   test('a refused connection fails as unreachable and unwritten, and the next request goes to the next seed', async () => {
     const gone = await startScriptedBroker()
     await gone.stop()
-    const alive = await startScriptedBroker(answering)
+    const alive = await startScriptedBroker(responding)
     cleanUps.push(() => alive.stop())
     const complaints: string[] = []
     const connection = openKafkaConnection({
@@ -237,7 +243,7 @@ describe('connections', () => {
       expect(await failureOf(lost)).toMatchObject({ kind: 'closed', written: true })
       const next = send()
       const again = await broker.taken('EndTxn')
-      again.answer(endTxnAnswer(0))
+      again.respond(endTxnResponse(0))
       expect(await next).toEqual({ errorCode: 0 })
       expect(broker.sockets).toHaveLength(2)
       expect(complaints).toEqual([])
@@ -245,7 +251,7 @@ describe('connections', () => {
   )
 
   test('an idle connection that the broker closes is reopened for the next request', async () => {
-    const { broker, send, sockets } = await setUp({ script: answering })
+    const { broker, send, sockets } = await setUp({ script: responding })
     await send()
     const closed = new Promise<void>((resolve) => sockets[0]?.once('close', () => resolve()))
     broker.sockets[0]?.end()
@@ -256,7 +262,7 @@ describe('connections', () => {
 
   test('the mint channel closes after 60 s idle, but the work channel stays open', async () => {
     const runtime = new ManualClock()
-    const { broker, send } = await setUp({ script: answering, runtime })
+    const { broker, send } = await setUp({ script: responding, runtime })
     await send('mint')
     const [mint] = broker.sockets
     await send('work')
@@ -278,12 +284,12 @@ describe('connections', () => {
     const { broker, send } = await setUp({ runtime })
     const first = send('mint')
     const request = await broker.taken('EndTxn')
-    request.answer(endTxnAnswer(0))
+    request.respond(endTxnResponse(0))
     await first
     const slow = send('mint', { expiresAt: runtime.monotonicNow() + 200_000 })
     const late = await broker.taken('EndTxn')
     await runtime.advance(100_000)
-    late.answer(endTxnAnswer(1))
+    late.respond(endTxnResponse(1))
     expect(await slow).toEqual({ errorCode: 1 })
   })
 
@@ -295,7 +301,7 @@ describe('connections', () => {
     const onWork = await broker.taken('EndTxn')
     connection.reset(node, 'poll')
     expect(await rejectedByNow(poll)).toMatchObject({ kind: 'closed', written: true })
-    for (const request of [onPoll, onWork]) request.answer(endTxnAnswer(3))
+    for (const request of [onPoll, onWork]) request.respond(endTxnResponse(3))
     expect(await work).toEqual({ errorCode: 3 })
   })
 
@@ -311,10 +317,10 @@ describe('connections', () => {
     const taken = await first.taken('EndTxn')
     connection.leaveSeed()
     const after = ask()
-    ;(await second.taken('EndTxn')).answer(endTxnAnswer(2))
+    ;(await second.taken('EndTxn')).respond(endTxnResponse(2))
     expect(await after).toEqual({ errorCode: 2 })
     const closed = once(taken.socket, 'close')
-    taken.answer(endTxnAnswer(1))
+    taken.respond(endTxnResponse(1))
     expect(await before).toEqual({ errorCode: 1 })
     await closed
   })
@@ -326,8 +332,8 @@ describe('connections', () => {
     const versions = await broker.taken('ApiVersions')
     connection.leaveSeed()
     both.push(ask())
-    versions.answer(versionsAnswer())
-    for (const code of [1, 2]) (await broker.taken('EndTxn')).answer(endTxnAnswer(code))
+    versions.respond(versionsResponse())
+    for (const code of [1, 2]) (await broker.taken('EndTxn')).respond(endTxnResponse(code))
     expect(await Promise.all(both)).toEqual([{ errorCode: 1 }, { errorCode: 2 }])
     expect(broker.sockets).toHaveLength(1)
   })
@@ -360,7 +366,7 @@ describe('connections', () => {
   })
 
   test('kafkajs sets only the connection timer, and none once the connection is open', async () => {
-    const { send } = await setUp({ script: answering })
+    const { send } = await setUp({ script: responding })
     const timers = watchKafkajsTimers()
     for (let count = 0; count < 20; count += 1) await send()
     expect(timers.set).toHaveLength(1)
@@ -474,7 +480,7 @@ describe('deadlines', () => {
       await broker.allClosed()
       const next = send()
       const request = await broker.taken('EndTxn')
-      request.answer(endTxnAnswer(0))
+      request.respond(endTxnResponse(0))
       expect(await next).toEqual({ errorCode: 0 })
       expect(broker.sockets).toHaveLength(2)
       expect(complaints).toEqual([])
@@ -491,9 +497,9 @@ describe('deadlines', () => {
     expect(await rejectedByNow(behind)).toMatchObject({ kind: 'timeout', written: true })
     const next = send('work', { expiresAt: runtime.monotonicNow() + 900 })
     const three = await broker.taken('EndTxn')
-    one.answer(endTxnAnswer(1))
-    two.answer(endTxnAnswer(2))
-    three.answer(endTxnAnswer(3))
+    one.respond(endTxnResponse(1))
+    two.respond(endTxnResponse(2))
+    three.respond(endTxnResponse(3))
     expect([await first, await next]).toEqual([{ errorCode: 1 }, { errorCode: 3 }])
     expect(broker.sockets).toHaveLength(1)
   })
@@ -527,12 +533,12 @@ describe('deadlines', () => {
     await broker.taken('EndTxn')
     await runtime.advance(100)
     expect(await rejectedByNow(givenUp)).toMatchObject({ kind: 'timeout', written: true })
-    requests[0]?.answer(endTxnAnswer(1))
+    requests[0]?.respond(endTxnResponse(1))
     await first
     await runtime.advance(200)
     expect(await rejectedByNow(question)).toMatchObject({ kind: 'timeout', written: true })
-    requests[1]?.answer(endTxnAnswer(2))
-    requests[2]?.answer(endTxnAnswer(3))
+    requests[1]?.respond(endTxnResponse(2))
+    requests[2]?.respond(endTxnResponse(3))
     expect(await patient).toEqual({ errorCode: 3 })
   })
 
@@ -558,11 +564,11 @@ describe('deadlines', () => {
     const silent = send()
     const late = await broker.taken('EndTxn')
     await runtime.advance(5000)
-    late.answer(endTxnAnswer(7))
+    late.respond(endTxnResponse(7))
     expect(await failureOf(silent)).toMatchObject({ kind: 'timeout', written: true })
     const next = send()
     const request = await broker.taken('EndTxn')
-    request.answer(endTxnAnswer(0))
+    request.respond(endTxnResponse(0))
     expect(await next).toEqual({ errorCode: 0 })
     expect(complaints).toEqual([])
   })
@@ -574,7 +580,7 @@ describe('deadlines', () => {
     const request = await broker.taken('EndTxn')
     const past = send('work', { expiresAt: runtime.monotonicNow() })
     expect(await rejectedByNow(past)).toMatchObject({ kind: 'timeout', written: false })
-    request.answer(endTxnAnswer(0))
+    request.respond(endTxnResponse(0))
     expect(await waiting).toEqual({ errorCode: 0 })
   })
 
@@ -584,7 +590,7 @@ describe('deadlines', () => {
     const overdue = send('work', { expiresAt: runtime.monotonicNow() + 100 })
     const versions = await broker.taken('ApiVersions')
     runtime.leap(60_000)
-    versions.answer(versionsAnswer())
+    versions.respond(versionsResponse())
     expect(await failureOf(overdue)).toMatchObject({ kind: 'timeout', written: false })
     expect(broker.requests.map(({ api }) => api)).toEqual(['ApiVersions'])
   })
@@ -599,14 +605,14 @@ describe('onlyIfIdle', () => {
     expect(await rejectedByNow(send('mint', { onlyIfIdle: true }))).toMatchObject({ kind: 'not-idle' })
     const request = await broker.taken('EndTxn')
     expect(await rejectedByNow(send('mint', { onlyIfIdle: true }))).toMatchObject({ kind: 'not-idle', written: false })
-    request.answer(endTxnAnswer(0))
+    request.respond(endTxnResponse(0))
     expect(await dialling).toEqual({ errorCode: 0 })
     expect(broker.sockets).toHaveLength(1)
     expect(broker.requests.filter(({ api }) => api === 'EndTxn')).toHaveLength(1)
   })
 
   test('sends synchronously, even right after the previous response', async () => {
-    const { send, sockets } = await setUp({ script: answering })
+    const { send, sockets } = await setUp({ script: responding })
     await send('mint')
     const [socket] = sockets
     const writtenBefore = socket?.bytesWritten ?? 0
@@ -628,7 +634,9 @@ describe('versions', () => {
     const { broker, connection, node, send } = await setUp({
       script: (request) => {
         const newest = releases[broker.sockets.indexOf(request.socket)] ?? 0
-        request.answer(request.api === 'ApiVersions' ? versionsAnswer(rangesWith([26, 0, newest])) : endTxnAnswer(0))
+        request.respond(
+          request.api === 'ApiVersions' ? versionsResponse(rangesWith([26, 0, newest])) : endTxnResponse(0),
+        )
       },
     })
     for (const _ of releases) {
@@ -640,7 +648,7 @@ describe('versions', () => {
 
   test('a broker that serves only versions that raise the epoch gets no request', async () => {
     const { broker, send } = await setUp({
-      script: (request) => request.answer(versionsAnswer(rangesWith([26, 5, 6]))),
+      script: (request) => request.respond(versionsResponse(rangesWith([26, 5, 6]))),
     })
     expect(await failureOf(send())).toMatchObject({
       kind: 'unsupported',
@@ -655,15 +663,15 @@ describe('versions', () => {
     [0, 'closed'],
   ])(
     'FindCoordinator before v4 sends one request per key (the broker responds to at most %i)',
-    async (answers, outcome) => {
+    async (responses, outcome) => {
       let asked = 0
       const { connection } = await setUp({
         script: (request) => {
-          if (request.api === 'ApiVersions') return request.answer(versionsAnswer(rangesWith([10, 0, 3])))
+          if (request.api === 'ApiVersions') return request.respond(versionsResponse(rangesWith([10, 0, 3])))
           asked += 1
-          if (asked > answers) return void request.socket.end()
-          const answer = new WireWriter().int32(0).int16(0).compactString(null)
-          request.answer(answer.int32(asked).compactString('host').int32(9092).tags().toBuffer())
+          if (asked > responses) return void request.socket.end()
+          const response = new WireWriter().int32(0).int16(0).compactString(null)
+          request.respond(response.int32(asked).compactString('host').int32(9092).tags().toBuffer())
         },
       })
       const request = { api: 'FindCoordinators', keyType: 'transaction', keys: ['a', 'b', 'c'] } as const
@@ -681,14 +689,14 @@ describe('responses', () => {
     const { connection, node, send } = await setUp({
       script: (request) => {
         if (request.api === 'ApiVersions') {
-          request.answer(
-            versionsAnswer([
+          request.respond(
+            versionsResponse([
               [3, 0, 9],
               [26, 0, 2],
               [25, 0, 3],
             ]),
           )
-        } else request.answer(endTxnAnswer(0))
+        } else request.respond(endTxnResponse(0))
       },
     })
     const unsupported = await failureOf(send())
@@ -706,7 +714,7 @@ describe('responses', () => {
 
   test('connecting to a KRaft controller fails with an error that says it is a controller', async () => {
     const controllerRanges = usualRanges.filter(([key]) => key !== 3)
-    const { send } = await setUp({ script: (request) => request.answer(versionsAnswer(controllerRanges)) })
+    const { send } = await setUp({ script: (request) => request.respond(versionsResponse(controllerRanges)) })
     const failure = await failureOf(send())
     expect(failure).toMatchObject({ kind: 'unsupported', written: false })
     expect(failure.message).toContain('KRaft controller')
@@ -716,7 +724,7 @@ describe('responses', () => {
     const { broker, send, complaints } = await setUp()
     const unreadable = send()
     const request = await broker.taken('EndTxn')
-    request.answer(Buffer.from('00', 'hex'))
+    request.respond(Buffer.from('00', 'hex'))
     expect(await failureOf(unreadable)).toMatchObject({ kind: 'malformed', written: true })
     await broker.allClosed()
     expect(complaints).toEqual([])
@@ -747,7 +755,7 @@ describe('responses', () => {
     )
     await expect(wrong).rejects.toBeInstanceOf(RangeError)
     const request = await broker.taken('EndTxn')
-    request.answer(endTxnAnswer(0))
+    request.respond(endTxnResponse(0))
     expect(await other).toEqual({ errorCode: 0 })
   })
 
@@ -756,7 +764,7 @@ describe('responses', () => {
     const { broker, send } = await setUp({ runtime })
     const first = send('mint')
     const request = await broker.taken('EndTxn')
-    request.answer(endTxnAnswer(0, 300))
+    request.respond(endTxnResponse(0, 300))
     await first
     expect(await rejectedByNow(send('mint', { onlyIfIdle: true }))).toMatchObject({ kind: 'not-idle' })
     const impatient = send('mint', { expiresAt: runtime.monotonicNow() + 100 })
@@ -766,7 +774,7 @@ describe('responses', () => {
     expect(broker.requests.filter(({ api }) => api === 'EndTxn')).toHaveLength(1)
     await runtime.advance(200)
     const second = await broker.taken('EndTxn')
-    second.answer(endTxnAnswer(2))
+    second.respond(endTxnResponse(2))
     expect(await patient).toEqual({ errorCode: 2 })
     expect(broker.sockets).toHaveLength(1)
   })
@@ -776,7 +784,7 @@ describe('throttling', () => {
   test('that the broker asks for in ApiVersions delays the first request', async () => {
     const runtime = new ManualClock()
     const script: Script = (request) => {
-      request.answer(request.api === 'ApiVersions' ? versionsAnswer(usualRanges, 300) : endTxnAnswer(0))
+      request.respond(request.api === 'ApiVersions' ? versionsResponse(usualRanges, 300) : endTxnResponse(0))
     }
     const { broker, send } = await setUp({ runtime, script })
     const paused = send()
@@ -794,12 +802,12 @@ describe('throttling', () => {
     const { broker, connection, node, send } = await setUp({ runtime })
     const first = send()
     const request = await broker.taken('EndTxn')
-    request.answer(endTxnAnswer(0, 1_000_000))
+    request.respond(endTxnResponse(0, 1_000_000))
     await first
     connection.reset(node, 'work')
     const next = send()
     const second = await broker.taken('EndTxn')
-    second.answer(endTxnAnswer(1))
+    second.respond(endTxnResponse(1))
     expect(await next).toEqual({ errorCode: 1 })
   })
 })
@@ -810,9 +818,9 @@ describe('SASL', () => {
   /** Answers as a broker that lets sessions live for `lifetimeMs`, or refuses with `errorCode`. */
   function saslScript(lifetimeMs: bigint, errorCode = 0): Script {
     return (request) => {
-      if (answerVersions(request)) return
+      if (respondWithVersions(request)) return
       if (request.api === 'SaslHandshake') {
-        request.answer(
+        request.respond(
           new WireWriter()
             .int16(0)
             .array(['PLAIN'], (writer, name) => writer.string(name))
@@ -820,8 +828,8 @@ describe('SASL', () => {
         )
       } else if (request.api === 'SaslAuthenticate') {
         const message = errorCode === 0 ? null : 'wrong password'
-        request.answer(new WireWriter().int16(errorCode).string(message).int32(0).int64(lifetimeMs).toBuffer())
-      } else request.answer(endTxnAnswer(0))
+        request.respond(new WireWriter().int16(errorCode).string(message).int32(0).int64(lifetimeMs).toBuffer())
+      } else request.respond(endTxnResponse(0))
     }
   }
 
@@ -835,8 +843,8 @@ describe('SASL', () => {
 
   test('a mechanism that the broker does not offer is an authentication failure', async () => {
     const script: Script = (request) => {
-      if (answerVersions(request)) return
-      request.answer(
+      if (respondWithVersions(request)) return
+      request.respond(
         new WireWriter()
           .int16(33)
           .array(['OTHER'], (writer, name) => writer.string(name))
@@ -849,7 +857,7 @@ describe('SASL', () => {
 
   test('a connection that breaks during authentication is unreachable, not refused', async () => {
     const script: Script = (request) => {
-      if (!answerVersions(request)) request.socket.destroy()
+      if (!respondWithVersions(request)) request.socket.destroy()
     }
     const { send } = await setUp({ script, config: { sasl } })
     expect(await failureOf(send())).toMatchObject({ kind: 'unreachable', written: false })
@@ -930,7 +938,7 @@ describe('SASL', () => {
     const script: Script = (request) => {
       if (request.api !== 'SaslHandshake') return saslScript(0n)(request)
       const mechanisms = new WireWriter().int16(0).array(['OAUTHBEARER'], (writer, name) => writer.string(name))
-      request.answer(mechanisms.toBuffer())
+      request.respond(mechanisms.toBuffer())
     }
     const { send } = await setUp({ script, config: { sasl: { mechanism: 'oauthbearer', oauthBearerProvider } } })
     const failure = await failureOf(send())

@@ -8,7 +8,7 @@ import { thrownText } from '../../../src/base/thrown.js'
 import { withCommandLineNames } from '../../../src/cli/settings/setting-names.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { selfSignedCertificate } from '../../support/certificate.js'
-import { answerVersions, endTxnAnswer, startScriptedBroker } from './scripted-broker.js'
+import { endTxnResponse, respondWithVersions, startScriptedBroker } from './scripted-broker.js'
 
 const endTxn = { api: 'EndTxn', transactionalId: 'role', producerId: 1n, producerEpoch: 0, committed: true } as const
 
@@ -21,7 +21,7 @@ test.each([
     let isRestarting = true
     const broker = await startScriptedBroker((request) => {
       if (isRestarting && request.api === api) request.socket.end()
-      else if (!answerVersions(request)) request.answer(endTxnAnswer(0))
+      else if (!respondWithVersions(request)) request.respond(endTxnResponse(0))
     })
     onTestFinished(() => broker.stop())
     const connection = openKafkaConnection({

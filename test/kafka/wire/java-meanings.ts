@@ -12,7 +12,7 @@ export interface Meaning<A extends ApiName> {
   readonly requests: fc.Arbitrary<Omit<ApiRequest<A>, 'api'>>
   /** The fields of all versions. */
   readonly request: (request: ApiRequest<A>) => object
-  readonly answer: (answer: Java, version: number) => object
+  readonly respond: (response: Java, version: number) => object
   /** The answer's outer lists have one element, because the request had. */
   readonly isAboutOne?: boolean
 }
@@ -90,7 +90,7 @@ function configsRequest(resourceType: number, resourceName: string): object {
   return { resources, includeSynonyms: false, includeDocumentation: false }
 }
 
-function configsAnswer({ results: [{ errorCode, errorMessage, configs }] }: Java): object {
+function configsResponse({ results: [{ errorCode, errorMessage, configs }] }: Java): object {
   return { errorCode, errorMessage, configs: Object.fromEntries(configs.map(({ name, value }: Java) => [name, value])) }
 }
 
@@ -98,7 +98,7 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
   ApiVersions: {
     requests: fc.constant({}),
     request: () => ({ clientSoftwareName: 'mandate', clientSoftwareVersion: packageVersion }),
-    answer: ({ errorCode, apiKeys, finalizedFeatures = [] }) => ({
+    respond: ({ errorCode, apiKeys, finalizedFeatures = [] }) => ({
       errorCode,
       apis: apiKeys,
       features: Object.fromEntries(finalizedFeatures.map((feature: Java) => [feature.name, feature.maxVersionLevel])),
@@ -112,7 +112,7 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
       includeClusterAuthorizedOperations: false,
       includeTopicAuthorizedOperations: withAuthorizedOperations,
     }),
-    answer: ({ brokers, clusterId, controllerId, topics }) => ({
+    respond: ({ brokers, clusterId, controllerId, topics }) => ({
       brokers: each(brokers, nodeOf),
       clusterId,
       controllerId,
@@ -136,22 +136,22 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
     isAboutOne: true,
     requests: fc.record({ keyType, key: text }),
     request: ({ keyType, key }) => ({ keyType: keyTypes[keyType], key, coordinatorKeys: [key] }),
-    answer: (answer) => {
-      const found = answer.coordinators?.[0] ?? answer
+    respond: (response) => {
+      const found = response.coordinators?.[0] ?? response
       return { errorCode: found.errorCode, errorMessage: found.errorMessage, node: nodeOf(found) }
     },
   },
   FindCoordinators: {
     requests: fc.record({ keyType, keys: few(text) }),
     request: ({ keyType, keys }) => ({ keyType: keyTypes[keyType], coordinatorKeys: keys }),
-    answer: ({ coordinators }) => ({
+    respond: ({ coordinators }) => ({
       coordinators: each(coordinators, (found) => ({ key: found.key, ...onlyCode(found), node: nodeOf(found) })),
     }),
   },
   InitProducerId: {
     requests: fc.record({ ...identity, transactionTimeoutMs: int32 }),
     request: same,
-    answer: ({ errorCode, producerId, producerEpoch }) => ({ errorCode, producerId, producerEpoch }),
+    respond: ({ errorCode, producerId, producerEpoch }) => ({ errorCode, producerId, producerEpoch }),
   },
   AddPartitionsToTxn: {
     requests: fc.record({ ...identity, topics: topicsOf(int32) }),
@@ -161,8 +161,8 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
       v3AndBelowProducerEpoch: request.producerEpoch,
       v3AndBelowTopics: each(request.topics, ({ topic, partitions }) => ({ name: topic, partitions })),
     }),
-    answer: (answer) => ({
-      topics: each(answer.resultsByTopicV3AndBelow, ({ name, resultsByPartition }) => ({
+    respond: (response) => ({
+      topics: each(response.resultsByTopicV3AndBelow, ({ name, resultsByPartition }) => ({
         topic: name,
         partitions: each(resultsByPartition, (result) => ({
           partition: result.partitionIndex,
@@ -171,8 +171,8 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
       })),
     }),
   },
-  AddOffsetsToTxn: { requests: fc.record({ ...identity, groupId: text }), request: same, answer: onlyCode },
-  EndTxn: { requests: fc.record({ ...identity, committed: fc.boolean() }), request: same, answer: onlyCode },
+  AddOffsetsToTxn: { requests: fc.record({ ...identity, groupId: text }), request: same, respond: onlyCode },
+  EndTxn: { requests: fc.record({ ...identity, committed: fc.boolean() }), request: same, respond: onlyCode },
   Produce: {
     requests: fc.record({
       transactionalId: fc.option(text),
@@ -190,7 +190,7 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
         })),
       })),
     }),
-    answer: ({ responses }) => ({
+    respond: ({ responses }) => ({
       topics: each(responses, ({ name, partitionResponses }) => ({
         topic: name,
         partitions: each(partitionResponses, (partition) => ({
@@ -227,7 +227,7 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
         })),
       })),
     }),
-    answer: ({ topics }) => ({
+    respond: ({ topics }) => ({
       topics: each(topics, ({ name, partitions }) => ({
         topic: name,
         partitions: each(partitions, ({ partitionIndex, errorCode }) => ({ partition: partitionIndex, errorCode })),
@@ -238,7 +238,7 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
     isAboutOne: true,
     requests: fc.record({ ...fetchLimits, topic: text, partitions: few(fetchPartition) }),
     request: (request) => fetchRequest(request, [request], 0),
-    answer: ({ errorCode, responses }, version) => ({
+    respond: ({ errorCode, responses }, version) => ({
       errorCode,
       partitions: each(responses[0].partitions, (one) => fetched(one, version)),
     }),
@@ -246,7 +246,7 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
   FetchCommitted: {
     requests: fc.record({ ...fetchLimits, topics: topicsOf(fetchPartition) }),
     request: (request) => fetchRequest(request, request.topics, 1),
-    answer: ({ errorCode, responses }, version) => ({
+    respond: ({ errorCode, responses }, version) => ({
       errorCode,
       topics: each(responses, ({ topic, partitions }) => ({
         topic,
@@ -261,7 +261,7 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
   OffsetFetch: {
     requests: fc.record({ groupId: text, topics: topicsOf(int32) }),
     request: ({ groupId, topics }) => ({ groupId, topics: topics.map(named), requireStable: true }),
-    answer: ({ errorCode, topics }) => ({
+    respond: ({ errorCode, topics }) => ({
       errorCode,
       topics: each(topics, ({ name, partitions }) => ({
         topic: name,
@@ -279,24 +279,24 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
     isAboutOne: true,
     requests: fc.record({ groupId: text }),
     request: ({ groupId }) => ({ groups: [groupId], includeAuthorizedOperations: false }),
-    answer: ({ groups: [group] }) => ({ ...onlyCode(group), state: group.groupState, members: membersOf(group) }),
+    respond: ({ groups: [group] }) => ({ ...onlyCode(group), state: group.groupState, members: membersOf(group) }),
   },
   ConsumerGroupDescribe: {
     isAboutOne: true,
     requests: fc.record({ groupId: text }),
     request: ({ groupId }) => ({ groupIds: [groupId], includeAuthorizedOperations: false }),
-    answer: ({ groups: [group] }) => ({ ...onlyCode(group), members: membersOf(group) }),
+    respond: ({ groups: [group] }) => ({ ...onlyCode(group), members: membersOf(group) }),
   },
   StreamsGroupDescribe: {
     isAboutOne: true,
     requests: fc.record({ groupId: text }),
     request: ({ groupId }) => ({ groupIds: [groupId], includeAuthorizedOperations: false }),
-    answer: ({ groups: [group] }) => ({ ...onlyCode(group), state: group.groupState }),
+    respond: ({ groups: [group] }) => ({ ...onlyCode(group), state: group.groupState }),
   },
   ListGroups: {
     requests: fc.record({ type: fc.constantFrom('streams' as const, 'share' as const) }),
     request: ({ type }) => ({ statesFilter: [], typesFilter: [type] }),
-    answer: ({ errorCode, groups }) => ({
+    respond: ({ errorCode, groups }) => ({
       errorCode,
       groups: each(groups, ({ groupId, groupState, groupType }) => ({ groupId, state: groupState, type: groupType })),
     }),
@@ -328,7 +328,7 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
         },
       ],
     }),
-    answer: ({ topics: [{ partitions }] }, version) => ({
+    respond: ({ topics: [{ partitions }] }, version) => ({
       ...(version < 7 && { ignoresTiers: true }),
       partitions: each(partitions, ({ partitionIndex, timestamp, ...rest }) => ({
         partition: partitionIndex,
@@ -339,7 +339,7 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
   DescribeTransactions: {
     requests: fc.record({ transactionalIds: few(text) }),
     request: same,
-    answer: ({ transactionStates }) => ({
+    respond: ({ transactionStates }) => ({
       transactions: each(
         transactionStates,
         ({ transactionState, transactionTimeoutMs, transactionStartTimeMs, ...rest }) => ({
@@ -355,7 +355,7 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
     isAboutOne: true,
     requests: fc.record({ topic: text, timeoutMs: int32 }),
     request: ({ topic, timeoutMs }) => ({ topicNames: [topic], timeoutMs }),
-    answer: ({ responses: [answer] }) => onlyCode(answer),
+    respond: ({ responses: [response] }) => onlyCode(response),
   },
   CreateTopics: {
     isAboutOne: true,
@@ -379,19 +379,19 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
       timeoutMs,
       validateOnly: false,
     }),
-    answer: ({ topics: [{ errorCode, errorMessage }] }) => ({ errorCode, errorMessage }),
+    respond: ({ topics: [{ errorCode, errorMessage }] }) => ({ errorCode, errorMessage }),
   },
   DescribeConfigs: {
     isAboutOne: true,
     requests: fc.record({ topic: text }),
     request: ({ topic }) => configsRequest(2, topic),
-    answer: configsAnswer,
+    respond: configsResponse,
   },
   DescribeBrokerConfigs: {
     isAboutOne: true,
     requests: fc.record({ broker: fc.nat() }),
     request: ({ broker }) => configsRequest(4, `${broker}`),
-    answer: configsAnswer,
+    respond: configsResponse,
   },
   ListTransactions: {
     requests: fc.record({ states: few(text), producerIds: few(int64), longerThanMs: int32 }),
@@ -400,7 +400,7 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
       producerIdFilters: request.producerIds,
       durationFilter: request.longerThanMs,
     }),
-    answer: ({ errorCode, transactionStates }) => ({
+    respond: ({ errorCode, transactionStates }) => ({
       errorCode,
       transactions: each(transactionStates, ({ transactionState, ...rest }) => ({ state: transactionState, ...rest })),
     }),
@@ -409,7 +409,7 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
     isAboutOne: true,
     requests: fc.record({ topic: text, partitions: few(int32) }),
     request: (request) => ({ topics: [named(request)] }),
-    answer: ({ topics: [{ partitions }] }) => ({
+    respond: ({ topics: [{ partitions }] }) => ({
       partitions: each(partitions, ({ partitionIndex, errorCode, activeProducers }) => ({
         partition: partitionIndex,
         errorCode,
@@ -437,7 +437,7 @@ export const meanings: { readonly [A in ApiName]: Meaning<A> } = {
       operation: 1,
       permissionType: 1,
     }),
-    answer: ({ errorCode, errorMessage, resources }) => ({
+    respond: ({ errorCode, errorMessage, resources }) => ({
       errorCode,
       errorMessage,
       bindings: resources.flatMap(({ acls }: Java) =>

@@ -81,10 +81,10 @@ describeWithBrokers("Java's message classes", () => {
     'encode $api $version responses that our codecs decode correctly',
     ({ codec, meaning, version, exchanges }) => {
       for (const exchange of exchanges) {
-        const { answer, answerBytes } = verdicts.get(exchange)
-        const decoded = decodePayload(codec, version, Buffer.from(answerBytes, 'hex').subarray(4))
+        const { answer: response, answerBytes: responseBytes } = verdicts.get(exchange)
+        const decoded = decodePayload(codec, version, Buffer.from(responseBytes, 'hex').subarray(4))
         expect(plain(decoded)).toEqual(
-          plain({ throttleMs: answer.throttleTimeMs, response: meaning.answer(answer, version) }),
+          plain({ throttleMs: response.throttleTimeMs, response: meaning.respond(response, version) }),
         )
       }
     },

@@ -7,7 +7,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { silentLogger } from '../../support/logger.js'
-import { answerVersions, endTxnAnswer, startScriptedBroker } from './scripted-broker.js'
+import { endTxnResponse, respondWithVersions, startScriptedBroker } from './scripted-broker.js'
 
 const endTxn = { api: 'EndTxn', transactionalId: 'role', producerId: 1n, producerEpoch: 0, committed: true } as const
 const fail = (error: Error) => (): never => {
@@ -16,7 +16,7 @@ const fail = (error: Error) => (): never => {
 
 async function startBroker(): Promise<{ readonly address: string; readonly port: number }> {
   const broker = await startScriptedBroker((request) => {
-    if (!answerVersions(request)) request.answer(endTxnAnswer(0))
+    if (!respondWithVersions(request)) request.respond(endTxnResponse(0))
   })
   onTestFinished(() => broker.stop())
   return { address: `127.0.0.1:${broker.port}`, port: broker.port }

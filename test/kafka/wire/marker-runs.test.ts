@@ -35,11 +35,11 @@ const bytesOf = (log: readonly (readonly [bigint, Kind])[]): Buffer =>
 
 test('skipping markers settles the same records and counts all bytes, for any log and response size', () => {
   fc.assert(
-    fc.property(logs, fc.integer({ min: 78, max: 3_000 }), (log, answerBytes) => {
+    fc.property(logs, fc.integer({ min: 78, max: 3_000 }), (log, responseBytes) => {
       const bytes = bytesOf(log)
       const batches: FetchedBatch[] = []
       for (let at = 0; at < bytes.length; at = 78 * Number((batches.at(-1)?.lastOffset ?? -1n) + 1n)) {
-        batches.push(...decodeBatches(bytes.subarray(at, at + answerBytes), { bytes: 0 }, undefined, true))
+        batches.push(...decodeBatches(bytes.subarray(at, at + responseBytes), { bytes: 0 }, undefined, true))
       }
       const read = (all: readonly FetchedBatch[]) => {
         const open: OpenTransactions = new Map()

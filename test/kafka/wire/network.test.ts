@@ -10,14 +10,14 @@ import { ManualClock } from '../../../src/testing/clock.js'
 import { selfSignedCertificate } from '../../support/certificate.js'
 import { freePorts } from '../../support/free-ports.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { answerVersions, endTxnAnswer, startScriptedBroker } from './scripted-broker.js'
+import { endTxnResponse, respondWithVersions, startScriptedBroker } from './scripted-broker.js'
 
 const endTxn = { api: 'EndTxn', transactionalId: 'role', producerId: 1n, producerEpoch: 0, committed: true } as const
 const identity = selfSignedCertificate('broker', 'IP:::1,IP:127.0.0.1')
 
 async function startBroker(forgotten = new Set<Socket>()) {
   const broker = await startScriptedBroker((request) => {
-    if (!forgotten.has(request.socket) && !answerVersions(request)) request.answer(endTxnAnswer(0))
+    if (!forgotten.has(request.socket) && !respondWithVersions(request)) request.respond(endTxnResponse(0))
   })
   onTestFinished(() => broker.stop())
   return broker

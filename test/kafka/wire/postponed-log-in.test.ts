@@ -2,9 +2,9 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { ManualClock } from '../../../src/testing/clock.js'
-import { logInAnswer } from '../../support/frame-log-ins.js'
+import { logInResponse } from '../../support/frame-log-ins.js'
 import { WireWriter } from '../../support/wire.js'
-import { answerVersions, endTxnAnswer, startScriptedBroker } from './scripted-broker.js'
+import { endTxnResponse, respondWithVersions, startScriptedBroker } from './scripted-broker.js'
 
 const plain = { mechanism: 'plain', username: 'app', password: 'secret' }
 const oauth = { mechanism: 'oauthbearer', oauthBearerProvider: async () => ({ value: 'a-token' }) }
@@ -17,13 +17,13 @@ async function setUp(sasl: { mechanism: string }, refusal?: string) {
   const pauses: number[] = []
   const loggedInAt: number[] = []
   const broker = await startScriptedBroker((request) => {
-    answerVersions(request)
-    if (request.api === 'EndTxn') request.answer(endTxnAnswer(0))
+    respondWithVersions(request)
+    if (request.api === 'EndTxn') request.respond(endTxnResponse(0))
     if (request.api === 'SaslHandshake')
-      request.answer(new WireWriter().int16(0).int32(1).string(sasl.mechanism.toUpperCase()).toBuffer())
+      request.respond(new WireWriter().int16(0).int32(1).string(sasl.mechanism.toUpperCase()).toBuffer())
     if (request.api !== 'SaslAuthenticate') return
     loggedInAt.push(clock.monotonicNow())
-    request.answer(logInAnswer(script.refusal, 5_000))
+    request.respond(logInResponse(script.refusal, 5_000))
     if (script.refusal !== undefined) request.socket.end()
   })
   const setTimer = clock.setTimer.bind(clock)

@@ -12,7 +12,7 @@ export interface ScriptedRequest {
   readonly version: number
   readonly socket: Socket
   /** Sends this request's answer; `body` is what follows the headers. */
-  readonly answer: (body: Buffer) => void
+  readonly respond: (body: Buffer) => void
 }
 
 export type Script = (request: ScriptedRequest) => void
@@ -34,7 +34,7 @@ export type Ranges = readonly (readonly [apiKey: number, minVersion: number, max
 export const usualRanges: Ranges = Object.values(apiKeys).map((key) => [key, 0, 20] as const)
 
 /** The body of an ApiVersions answer in the versions 1 and 2, which kafkajs asks for. */
-export function versionsAnswer(ranges: Ranges = usualRanges, throttleMs = 0): Buffer {
+export function versionsResponse(ranges: Ranges = usualRanges, throttleMs = 0): Buffer {
   return new WireWriter()
     .int16(0)
     .array(ranges, (writer, range) => {
@@ -44,18 +44,18 @@ export function versionsAnswer(ranges: Ranges = usualRanges, throttleMs = 0): Bu
     .toBuffer()
 }
 
-export function answerVersions(request: ScriptedRequest): boolean {
+export function respondWithVersions(request: ScriptedRequest): boolean {
   if (request.api !== 'ApiVersions' || request.version > 2) return false
-  request.answer(versionsAnswer())
+  request.respond(versionsResponse())
   return true
 }
 
 /** The body of an EndTxn answer. */
-export function endTxnAnswer(errorCode: number, throttleMs = 0): Buffer {
+export function endTxnResponse(errorCode: number, throttleMs = 0): Buffer {
   return new WireWriter().int32(throttleMs).int16(errorCode).tags().toBuffer()
 }
 
-export async function startScriptedBroker(script: Script = answerVersions): Promise<ScriptedBroker> {
+export async function startScriptedBroker(script: Script = respondWithVersions): Promise<ScriptedBroker> {
   const requests: ScriptedRequest[] = []
   const sockets: Socket[] = []
   const open = new Set<Socket>()
@@ -129,7 +129,7 @@ function requestOf(frame: Buffer, socket: Socket): ScriptedRequest {
     api: apiName(apiKey) ?? `api ${apiKey}`,
     version,
     socket,
-    answer: (body) => {
+    respond: (body) => {
       const header = new WireWriter().int32(correlationId)
       if (apiKey !== apiKeys.ApiVersions && isFlexible(apiKey, version)) header.tags()
       socket.write(framed(header.bytes(body).toBuffer()))

@@ -8,12 +8,12 @@ import type { Kafka, SASLOptions } from 'kafkajs'
 import { sleep } from '../../../src/base/runtime.js'
 import { converse } from '../../../src/testing/dev-broker/conversation.js'
 import { servedApis } from '../../../src/testing/dev-broker/served-apis.js'
-import { logInAnswer } from '../../support/frame-log-ins.js'
+import { logInResponse } from '../../support/frame-log-ins.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { silentLogger } from '../../support/logger.js'
 import { clock, cluster } from '../../support/memory.js'
 import { apiName, FrameSplitter, framed, WireWriter } from '../../support/wire.js'
-import { versionsAnswer } from './scripted-broker.js'
+import { versionsResponse } from './scripted-broker.js'
 
 /** How long a request takes. Infinity is silence. */
 export type Delay = (request: { readonly nodeId: number; readonly api: string | undefined }) => number
@@ -85,9 +85,9 @@ function socketTo(nodeId: number, delayOf: Delay): Socket {
 /** The responses of a dial. The dev broker has no SASL. */
 function greetingOf(frame: Buffer): Buffer | undefined {
   const [apiKey, version] = [frame.readInt16BE(0), frame.readInt16BE(2)]
-  if (apiKey === saslAuthenticate) return logInAnswer()
+  if (apiKey === saslAuthenticate) return logInResponse()
   if (apiKey === saslHandshake) return new WireWriter().int16(0).int32(1).string('TWO-STEPS').toBuffer()
   if (apiName(apiKey) !== 'ApiVersions' || version > 2) return undefined
   const ranges = servedApis.map((api) => [api.apiKey, api.minVersion, api.maxVersion] as const)
-  return versionsAnswer([...ranges, [saslHandshake, 0, 1], [saslAuthenticate, 0, 1]])
+  return versionsResponse([...ranges, [saslHandshake, 0, 1], [saslAuthenticate, 0, 1]])
 }

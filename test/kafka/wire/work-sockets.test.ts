@@ -8,7 +8,7 @@ import { startDevBroker } from '../../../src/testing/index.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { silentLogger } from '../../support/logger.js'
-import { answerVersions, endTxnAnswer, type ScriptedRequest, startScriptedBroker } from './scripted-broker.js'
+import { endTxnResponse, respondWithVersions, type ScriptedRequest, startScriptedBroker } from './scripted-broker.js'
 
 const soon = { interval: 2, timeout: 20_000 }
 
@@ -16,7 +16,7 @@ async function setUp(options = {}) {
   const greeting = { next: 'answer' as 'answer' | 'refuse' | 'ignore' }
   const broker = await startScriptedBroker((request) => {
     if (request.api !== 'ApiVersions') return
-    if (greeting.next === 'answer') answerVersions(request)
+    if (greeting.next === 'answer') respondWithVersions(request)
     if (greeting.next === 'refuse') request.socket.destroy()
   })
   const dialled: Socket[] = []
@@ -51,14 +51,14 @@ async function setUp(options = {}) {
     held.push({ request, outcome })
     return broker.sockets.indexOf(request.socket)
   }
-  async function answerAll(): Promise<void> {
-    for (const { request } of held) request.answer(endTxnAnswer(0))
+  async function respondToAll(): Promise<void> {
+    for (const { request } of held) request.respond(endTxnResponse(0))
     await Promise.all(held.splice(0).map(({ outcome }) => outcome))
   }
   async function round(roles: number): Promise<number[]> {
     const used = []
     for (let role = 0; role < roles; role++) used.push(await hold(`role-${role}`))
-    await answerAll()
+    await respondToAll()
     return used
   }
   const grow = (roles: number, sockets = roles) =>
@@ -75,7 +75,7 @@ async function setUp(options = {}) {
     within,
     commit,
     hold,
-    answerAll,
+    respondToAll,
     round,
     grow,
     open,
@@ -90,8 +90,8 @@ describe('the sockets for transactions', () => {
   })
 
   test('roles that write one after the other use one socket', async () => {
-    const { hold, answerAll, dialled } = await setUp()
-    for (let role = 0; role < 40; role++) await hold(`role-${role}`).then(answerAll)
+    const { hold, respondToAll, dialled } = await setUp()
+    for (let role = 0; role < 40; role++) await hold(`role-${role}`).then(respondToAll)
     expect(dialled).toHaveLength(1)
   })
 
@@ -149,10 +149,10 @@ describe('the sockets for transactions', () => {
       const dial = await broker.taken('ApiVersions')
       await clock.advance(1)
       void commit('idle')
-      held[0]?.request.answer(endTxnAnswer(0))
+      held[0]?.request.respond(endTxnResponse(0))
       await held[0]?.outcome
       await clock.advance(1)
-      answerVersions(dial)
+      respondWithVersions(dial)
       expect(broker.sockets.indexOf((await broker.taken('EndTxn')).socket)).toBe(1)
     },
   )
@@ -164,7 +164,7 @@ describe('the sockets for transactions', () => {
     void commit('idle')
     await clock.advance(1)
     await hold('later-writer')
-    held[0]?.request.answer(endTxnAnswer(0))
+    held[0]?.request.respond(endTxnResponse(0))
     expect(broker.sockets.indexOf((await broker.taken('EndTxn')).socket)).toBe(0)
   })
 
@@ -178,15 +178,15 @@ describe('the sockets for transactions', () => {
   test.each(['refuse', 'ignore'] as const)(
     'a renewal goes on if the broker will %s that second socket',
     async (next) => {
-      const { hold, answerAll, commit, greeting, broker } = await setUp()
+      const { hold, respondToAll, commit, greeting, broker } = await setUp()
       await hold('writer')
       greeting.next = next
       const renewed = commit('idle')
-      if (next === 'ignore') await answerAll()
+      if (next === 'ignore') await respondToAll()
       const request = await broker.taken('EndTxn')
       expect(broker.sockets.indexOf(request.socket)).toBe(0)
-      await answerAll()
-      request.answer(endTxnAnswer(0))
+      await respondToAll()
+      request.respond(endTxnResponse(0))
       expect(await renewed).toMatchObject({ errorCode: 0 })
     },
   )
@@ -206,7 +206,7 @@ describe('the sockets for transactions', () => {
     expect([await hold('a'), await hold('b'), await hold('late', 100)]).toEqual([0, 1, 0])
     await clock.advance(100)
     expect(await held[2]?.outcome).toMatchObject({ kind: 'timeout', written: true })
-    held[1]?.request.answer(endTxnAnswer(0))
+    held[1]?.request.respond(endTxnResponse(0))
     await held[1]?.outcome
     expect(await hold('late')).toBe(0)
   })
@@ -237,7 +237,7 @@ describe('the sockets for transactions', () => {
   })
 
   test('the idle minute counts from the last response, and never ends during a request', async () => {
-    const { grow, round, hold, answerAll, clock, open } = await setUp()
+    const { grow, round, hold, respondToAll, clock, open } = await setUp()
     await grow(2)
     for (let count = 0; count < 3; count++) {
       await clock.advance(40_000)
@@ -245,7 +245,7 @@ describe('the sockets for transactions', () => {
     }
     expect([await hold('a'), await hold('b')]).toEqual([0, 1])
     for (let count = 0; count < 3; count++) await clock.advance(40_000).then(() => hold('a'))
-    await answerAll()
+    await respondToAll()
     await clock.advance(59_999)
     expect(open()).toBe(2)
     await clock.advance(1)
@@ -253,16 +253,16 @@ describe('the sockets for transactions', () => {
   })
 
   test('an idle extra socket closes even if its last request timed out while throttled', async () => {
-    const { grow, hold, held, commit, answerAll, clock, open } = await setUp()
+    const { grow, hold, held, commit, respondToAll, clock, open } = await setUp()
     await grow(2)
     expect([await hold('a'), await hold('b')]).toEqual([0, 1])
     const throttled = held.pop()
-    throttled?.request.answer(endTxnAnswer(0, 1_000))
+    throttled?.request.respond(endTxnResponse(0, 1_000))
     await throttled?.outcome
     const expiring = commit('b', 100)
     await clock.advance(100)
     expect(await expiring).toMatchObject({ kind: 'timeout', written: false })
-    await answerAll()
+    await respondToAll()
     await clock.advance(60_000)
     expect(open()).toBe(1)
   })
@@ -328,12 +328,12 @@ describe('under a limit on connections', () => {
   })
 
   test('an id keeps its socket until its last response, and loses no request', async () => {
-    const { refuse, hold, held, answerAll, open } = await refusedBeside(3)
+    const { refuse, hold, held, respondToAll, open } = await refusedBeside(3)
     expect([await hold('a'), await hold('b')]).toEqual([0, 1])
     await refuse()
     expect([await hold('b'), await hold('c'), open()]).toEqual([1, 0, 2])
     const outcomes = held.map(({ outcome }) => outcome)
-    await answerAll()
+    await respondToAll()
     expect(await Promise.all(outcomes)).toMatchObject(Array(4).fill({ errorCode: 0 }))
     expect([open(), await hold('b')]).toEqual([1, 0])
   })
@@ -347,18 +347,18 @@ describe('under a limit on connections', () => {
   })
 
   test("renewals keep one socket beside a stalled write while another broker's dials fail", async () => {
-    const { refuse, node, open, hold, held, answerAll, clock } = await refusedBeside(3)
+    const { refuse, node, open, hold, held, respondToAll, clock } = await refusedBeside(3)
     const other = { ...node, id: 2 }
     await refuse(other)
     expect(await hold('writer')).toBe(0)
     const spare = await hold('idle-1')
     expect([spare > 0, await hold('idle-2'), await hold('second-writer')]).toEqual([true, spare, 0])
-    for (const { request } of held.slice(1, 3)) request.answer(endTxnAnswer(0))
+    for (const { request } of held.slice(1, 3)) request.respond(endTxnResponse(0))
     await Promise.all(held.splice(1, 2).map(({ outcome }) => outcome))
     await clock.advance(1_000)
     await refuse(other)
     expect([open(), await hold('idle-3')]).toEqual([2, spare])
-    await answerAll()
+    await respondToAll()
     await refuse(other)
     expect(open()).toBe(1)
   })
@@ -399,7 +399,7 @@ describe('under a limit on connections', () => {
         producerEpoch: 0,
         committed: true,
       } as const
-      void world.broker.taken('EndTxn').then(({ answer }) => answer(endTxnAnswer(0)))
+      void world.broker.taken('EndTxn').then(({ respond }) => respond(endTxnResponse(0)))
       await connection.request(node, 'exit', request, within(5_000))
     }
     await ping()

@@ -38,7 +38,7 @@ describeUnless(missingServer(postgresql), 'PostgreSQL', () => {
           relay = await trial.startRelay()
 
           // Killed between the commit and the DELETE.
-          await (await trial.atCommit(relay, { do: 'holdAnswer' }).hit()).answered
+          await (await trial.atCommit(relay, { do: 'holdAnswer' }).hit()).responded
           await relay.program.end()
           relay = await trial.startRelay()
 
@@ -48,7 +48,7 @@ describeUnless(missingServer(postgresql), 'PostgreSQL', () => {
           await held.hit()
           stopped.program.signal('SIGSTOP')
           relay = await trial.startRelay()
-          await (await trial.atCommit(relay, { do: 'delay', ms: 0 }, 1).hit()).answered
+          await (await trial.atCommit(relay, { do: 'delay', ms: 0 }, 1).hit()).responded
           held.remove()
           held.release()
           stopped.program.lines.length = 0
@@ -60,10 +60,10 @@ describeUnless(missingServer(postgresql), 'PostgreSQL', () => {
 
           // The broker commits, and the relay never learns it: it retries EndTxn until its lease expires.
           const lostTerms = (): number => stopped.program.stderr.split('event=lost').length
-          await (await trial.atCommit(relay, { do: 'delay', ms: 0 }, 1).hit()).answered
+          await (await trial.atCommit(relay, { do: 'delay', ms: 0 }, 1).hit()).responded
           const before = lostTerms()
           const lost = trial.atCommit(relay, { do: 'cutAnswer' })
-          await (await lost.hit()).answered
+          await (await lost.hit()).responded
           await eventually(() => expect(lostTerms(), stopped.program.output).toBeGreaterThan(before))
           lost.remove()
         }
@@ -102,7 +102,7 @@ describeUnless(missingServer(postgresql), 'PostgreSQL', () => {
         // The lock holds the DELETE back. When one backend is killed, PostgreSQL ends all sessions and recovers.
         const commit = trial.atCommit(relay, { do: 'holdAnswer' })
         await trial.write('crash', 5)
-        await (await commit.hit()).answered
+        await (await commit.hit()).responded
         const locker = await connect(trial.url)
         await locker.query('BEGIN; LOCK outbox IN SHARE MODE')
         commit.remove()

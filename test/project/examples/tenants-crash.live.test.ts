@@ -46,7 +46,7 @@ describeWithKafka('the example of tenants', { nodes: 1, transactionVersion: 2 },
         const held = proxy.rule({ api: 'EndTxn', when: () => written.treated.length > 0 }, { do: 'hold' })
         const unanswered = expect(put(tenant, order)).rejects.toThrow()
         await held.hit()
-        await (await written.hit()).answered
+        await (await written.hit()).responded
         await program.end()
         await unanswered
       },

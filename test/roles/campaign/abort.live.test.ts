@@ -76,7 +76,7 @@ describeWithKafka('acquire aborted', { nodes: 1, transactionVersion: 2 }, (clust
         const acquired = client.acquire(role, { signal: abort.signal })
         acquired.catch(() => undefined)
         const held = await rule.hit()
-        if (fault === 'holdAnswer' && match.api !== 'Fetch') await held.answered
+        if (fault === 'holdAnswer' && match.api !== 'Fetch') await held.responded
 
         const abortedAt = performance.now()
         abort.abort(reason)

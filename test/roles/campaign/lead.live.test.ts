@@ -174,7 +174,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
 
   describe('after an answer was lost', () => {
     /** Leads through a proxy, writes once, lays the fault, runs `doubtful`, and waits for the next work. */
-    async function loseAnswer(
+    async function loseResponse(
       role: string,
       doubtful: (leadership: Leadership) => Promise<unknown>,
       matches: (request: ProxiedRequest) => boolean,
@@ -226,7 +226,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
 
     test('to EndTxn, which was applied: the send is told the truth, the term ends, and lead leads again at once', async () => {
       const role = freshName('lead')
-      const { sent, reason } = await loseAnswer(
+      const { sent, reason } = await loseResponse(
         role,
         (leadership) => write(leadership, 'committed for certain'),
         (request) => request.api === 'EndTxn' && request.mentions(role),
@@ -239,7 +239,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
 
     test('to EndTxn for good: the send is COMMIT_UNKNOWN, which is what it is', async () => {
       const role = freshName('lead')
-      const { sent, reason } = await loseAnswer(
+      const { sent, reason } = await loseResponse(
         role,
         (leadership) => write(leadership, 'nobody knows'),
         (request) => request.api === 'EndTxn' && request.mentions(role),
@@ -257,7 +257,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     ] as const)('to Produce, which $what: nothing is visible, and lead leads again at once', async ({ fault }) => {
       const role = freshName('lead')
       const value = `never answered, ${fault.do}`
-      const { sent, reason } = await loseAnswer(
+      const { sent, reason } = await loseResponse(
         role,
         // Its time is up long before the lease, so that the abort has its own.
         (leadership) =>

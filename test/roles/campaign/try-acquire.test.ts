@@ -42,9 +42,9 @@ test('leaves a holder alone whose clock is behind, and nothing of itself', async
   await clock.settle(holder.close())
 })
 
-const unanswered = ['FindCoordinator', 'DescribeTransactions', 'InitProducerId', 'AddPartitionsToTxn'] as const
+const withoutResponse = ['FindCoordinator', 'DescribeTransactions', 'InitProducerId', 'AddPartitionsToTxn'] as const
 
-test.each(unanswered.flatMap((api) => (['drop', 'dropAnswer'] as const).map((fault) => ({ api, fault }))))(
+test.each(withoutResponse.flatMap((api) => (['drop', 'dropAnswer'] as const).map((fault) => ({ api, fault }))))(
   'withdraws its registration if no $api gets through ($fault)',
   async ({ api, fault }) => {
     const client = newClient({ leaseMs: 3_000, renewIntervalMs: 1_000, requestTimeoutMs: 2_000 })

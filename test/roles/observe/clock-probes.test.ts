@@ -37,7 +37,7 @@ function setUp(changes: Changes = {}) {
   async function date({ withinMs = 60_000, roundTripMs = 0 } = {}) {
     const now = clock.monotonicNow()
     const lease = { kind: 'lease', appendTime: startTimeMs, lengthMs: 30_000, receivedAt: now, ...changes.lease }
-    const lookup = { ...id, found: true, sentAt: now - roundTripMs, answeredAt: now, ...changes.lookup }
+    const lookup = { ...id, found: true, sentAt: now - roundTripMs, respondedAt: now, ...changes.lookup }
     const role = { state: { role: 'jobs', lease }, lookup } as unknown as UndatedRole
     request.mockClear()
     const end = (await clock.settle(ages.date([role], { expiresAt: now + withinMs })))(role.state)

@@ -60,14 +60,14 @@ test('a standby whose brokers know nothing new finds others', async () => {
     async <A extends ApiName>({ node, request, options }: Sent<A>, pass: () => Promise<ApiResponse<A>>) => {
       const isAsked = node === 'seed' ? asksCutOff && request.api === 'Metadata' : node.id === cutOff
       if (known === undefined || !isAsked) {
-        const answer = await pass()
-        if (request.api === 'Metadata') metadata = answer as ApiResponse<'Metadata'>
-        return answer
+        const response = await pass()
+        if (request.api === 'Metadata') metadata = response as ApiResponse<'Metadata'>
+        return response
       }
       const { end, metadata: old } = known
       if (node === 'seed') return await soon(1, () => old as ApiResponse<A>)
-      const answer = stale[request.api]
-      if (answer !== undefined) return await soon(500, () => answer(request, end))
+      const respond = stale[request.api]
+      if (respond !== undefined) return await soon(500, () => respond(request, end))
       return await soon(options.expiresAt - clock.monotonicNow(), () => {
         throw new RequestFailure('timeout', `${request.api} had no answer`, { written: true })
       })

@@ -72,7 +72,7 @@ async function observing(
         producerEpoch: 1,
         partitions: [],
         sentAt: 2,
-        answeredAt: 2,
+        respondedAt: 2,
       }),
     },
   } as unknown as Services
@@ -109,7 +109,7 @@ describe('describe', () => {
     const connection = new ScriptedConnection(runtime, clusterWithStates({ runtime }))
     const settings = settingsOf({ kafka: {}, runtime, memberId: 'm', requestTimeoutMs: 1_000 })
     const services = openServices(settings, connection, diagnosticsTo(undefined))
-    const deadline = { expiresAt: runtime.monotonicNow() + 10_000, answersUntil: Number.POSITIVE_INFINITY }
+    const deadline = { expiresAt: runtime.monotonicNow() + 10_000, responsesUntil: Number.POSITIVE_INFINITY }
     for (const ask of [() => describeRole(services, role, deadline), () => describeAll(services, deadline)]) {
       connection.next('ApiVersions', unreachable, lost, 'silent')
       const told = watched<unknown>(ask())

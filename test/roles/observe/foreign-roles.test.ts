@@ -9,20 +9,20 @@ const errorCode = 53
 const isForeign = (role: string): boolean => role.startsWith('billing')
 
 /** The answer as a principal gets it that may not describe the roles of others. */
-const refusals: { readonly [A in ApiName]?: (request: ApiRequest<A>, answer: ApiResponse<A>) => ApiResponse<A> } = {
+const refusals: { readonly [A in ApiName]?: (request: ApiRequest<A>, response: ApiResponse<A>) => ApiResponse<A> } = {
   DescribeTransactions: (_, { transactions }) => ({
     transactions: transactions.map((one) => (isForeign(one.transactionalId) ? { ...one, errorCode } : one)),
   }),
   FindCoordinators: (_, { coordinators }) => ({
     coordinators: coordinators.map((one) => (isForeign(one.key) ? { ...one, errorCode } : one)),
   }),
-  FindCoordinator: ({ key }, answer) => (isForeign(key) ? { ...answer, errorCode } : answer),
+  FindCoordinator: ({ key }, response) => (isForeign(key) ? { ...response, errorCode } : response),
 }
 
 const withoutRights = (refusing: readonly ApiName[]): ConnectableCluster =>
   interposed(cluster, async ({ request }, pass) => {
-    const answer = await pass()
-    return refusing.includes(request.api) ? (refusals[request.api]?.(request, answer) ?? answer) : answer
+    const response = await pass()
+    return refusing.includes(request.api) ? (refusals[request.api]?.(request, response) ?? response) : response
   })
 
 test.each<{ readonly refusing: readonly ApiName[] }>([

@@ -76,7 +76,7 @@ function depose(
   signal?: AbortSignal,
 ): Watched<LeadershipStatus> {
   const expiresAt = given.runtime.monotonicNow() + 15_000
-  const deadline = { expiresAt, answersUntil: Number.POSITIVE_INFINITY }
+  const deadline = { expiresAt, responsesUntil: Number.POSITIVE_INFINITY }
   return watched(deposeHolder(services, role, signal === undefined ? deadline : { ...deadline, signal }))
 }
 
@@ -144,9 +144,9 @@ describe('depose', () => {
     await outcome(given, acquire(given, 'leader'))
     const operator = servicesOf(given, 'operator', given.connection)
     given.connection.always('DescribeTransactions', async ({ request }, pass) => {
-      const answer = await pass()
-      if (!request.transactionalIds.includes(role)) return answer
-      return { transactions: answer.transactions.map((one) => ({ ...one, state: 'PrepareAbort' })) }
+      const response = await pass()
+      if (!request.transactionalIds.includes(role)) return response
+      return { transactions: response.transactions.map((one) => ({ ...one, state: 'PrepareAbort' })) }
     })
     const from = given.runtime.monotonicNow()
     const deposed = depose(given, operator)

@@ -54,7 +54,7 @@ describeOnBothVersions('a leader killed in mid-transaction', (cluster) => {
       ],
     })
     if (early !== undefined) {
-      await (await early.hit()).answered
+      await (await early.hit()).responded
     } else {
       await leader.child.next('holding')
       const late = proxy.rule({ api: death.at }, { do: death.fault })
@@ -190,7 +190,7 @@ describeOnBothVersions('a leader killed before it knows of its commit', (cluster
       const enlisted = proxy.seen('AddPartitionsToTxn').then(() => monotonicNow())
       await leader.call({ do: 'go', name: 'sent' })
       const leaseSentAt = await enlisted
-      await (await ended.hit()).answered
+      await (await ended.hit()).responded
       await leader.kill()
       const next = await takeOver
       const late = next.at - leaseSentAt - lease.leaseMs

@@ -136,7 +136,7 @@ describeOnBothVersions('a deposed leader', (cluster) => {
 
     const refused = proxy.seen('AddPartitionsToTxn')
     const failing = leader.failureOf(call(role, topic))
-    await (await refused).answered
+    await (await refused).responded
     expect(leader.said('over')).toEqual([])
     // It may look for the reason now, and finds it in the log.
     blind.remove()
@@ -171,7 +171,7 @@ describeOnBothVersions('a deposed leader', (cluster) => {
       // A commit enlists the lease first where a renewal is nearly due.
       const next = (['Produce', 'EndTxn', 'AddPartitionsToTxn'] as const).map((api) => proxy.seen(api))
       await leader.call({ do: 'go', name: 'until deposed' })
-      await (await Promise.race(next)).answered
+      await (await Promise.race(next)).responded
       blind.remove()
       blind.release()
       expectFenced(await failing, deposed, successor)
@@ -194,7 +194,7 @@ describeOnBothVersions('a deposed leader', (cluster) => {
       const successor = await rival.acquire(role)
       await rival.call({ do: 'send', role, record: oneRecord(topic, 'of the successor') })
       request.release()
-      await request.answered
+      await request.responded
       expectFenced(await failing, deposed, successor)
       await expectOnly(['of the successor'], topic, rival, role)
       await expectStillLeading(successor)

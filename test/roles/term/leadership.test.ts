@@ -17,7 +17,7 @@ import { ManualClock } from '../../../src/testing/clock.js'
 import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import { registrationRecord } from '../../../src/topics/coordination-records.js'
 import { restMs } from '../../../src/topics/read/long-poll.js'
-import { addAnswer, watched } from '../../kafka/requests/support.js'
+import { addResponse, watched } from '../../kafka/requests/support.js'
 import { codeOf } from '../../support/code-of.js'
 import { lost, ScriptedConnection, unreachable } from '../../support/scripted-connection.js'
 import { clusterWithStates, commitAsStranger, states } from '../../support/states-topic.js'
@@ -207,7 +207,7 @@ describe('renewing', () => {
 
   test('that fails for good tells `renew` in the words of the library, and the term goes on while it lasts', async () => {
     const { runtime, leadership, connection } = await lead()
-    connection.next('AddPartitionsToTxn', addAnswer(29))
+    connection.next('AddPartitionsToTxn', addResponse(29))
     const renewed = watched(leadership.renew())
     await runtime.advanceUntil(() => renewed.now().state !== 'pending', 100)
     expect(renewed.now().error).toMatchObject({ code: 'REFUSED', topic: states, kafkaCode: 29 })
@@ -216,7 +216,7 @@ describe('renewing', () => {
 
   test('that fails is tried again on a back-off, also after the clock was set', async () => {
     const { runtime, leadership, connection } = await lead()
-    connection.always('AddPartitionsToTxn', addAnswer(29))
+    connection.always('AddPartitionsToTxn', addResponse(29))
     runtime.stepWall(3_600_000)
     const before = connection.of('AddPartitionsToTxn').length
     await runtime.advance(4_000)
@@ -298,7 +298,7 @@ describe('a coordinator that cannot finish the last transaction', () => {
   test('is the cause of the end of the term, named while it lasts and told once', async () => {
     const { runtime, leadership, connection, told } = await lead()
     await runtime.advanceUntil(() => told.some(({ name }) => name === 'renewed'), 4_000)
-    connection.always('AddPartitionsToTxn', addAnswer(51))
+    connection.always('AddPartitionsToTxn', addResponse(51))
     connection.always('DescribeTransactions', { transactions: [unfinished] })
     const sent = watched(leadership.send(job('a')))
     await runtime.advanceUntil(() => leadership.signal.aborted, 9_500)
@@ -319,14 +319,14 @@ describe('a coordinator that cannot finish the last transaction', () => {
 
   test('is not named where a lookup shows nothing unfinished, nor after it has passed', async () => {
     const { runtime, leadership, connection, told } = await lead()
-    connection.always('AddPartitionsToTxn', addAnswer(51))
+    connection.always('AddPartitionsToTxn', addResponse(51))
     await runtime.advanceUntil(() => leadership.signal.aborted, 9_500)
     expect(leadership.signal.reason).toMatchObject({ code: 'LEASE_EXPIRED' })
     expect(codeOf(leadership.signal.reason.cause)).not.toBe('WEDGED')
     expect(told.filter(({ name }) => name === 'warn')).toEqual([])
 
     const second = await lead()
-    second.connection.next('AddPartitionsToTxn', ...Array.from({ length: 250 }, () => addAnswer(51)))
+    second.connection.next('AddPartitionsToTxn', ...Array.from({ length: 250 }, () => addResponse(51)))
     second.connection.next('DescribeTransactions', { transactions: [unfinished] })
     const sent = watched(second.leadership.send(job('a')))
     await second.runtime.advanceUntil(() => sent.now().state !== 'pending', 9_000)

@@ -217,13 +217,13 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
       })
       // From here on the transaction keeps renewals waiting: the next EndTxn is its own.
       await asleep.child.next('holding')
-      const unanswered = proxy.rule({ api: 'EndTxn', times: Number.POSITIVE_INFINITY }, { do: 'dropAnswer' })
+      const withoutResponse = proxy.rule({ api: 'EndTxn', times: Number.POSITIVE_INFINITY }, { do: 'dropAnswer' })
       // The log would tell it of its successor, perhaps before its clock does.
       const unread = proxy.rule({ api: 'Fetch', times: Number.POSITIVE_INFINITY }, { do: 'holdAnswer' })
       await asleep.call({ do: 'go', name: 'sent' })
-      const request = await unanswered.hit()
+      const request = await withoutResponse.hit()
       asleep.child.stop()
-      await request.answered
+      await request.responded
       const next = await takeOver
       asleep.child.continue()
       expect(await failing).toMatchObject({ code: 'COMMIT_UNKNOWN', role })

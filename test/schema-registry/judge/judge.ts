@@ -7,7 +7,7 @@ import { findProgram } from '../../../tools/brokers/requirements.js'
 import { projectPath } from '../../support/project-root.js'
 
 export interface Judge {
-  ask<Answer>(task: object): Promise<Answer>
+  ask<Reply>(task: object): Promise<Reply>
   stop(): Promise<void>
 }
 
@@ -31,7 +31,7 @@ export function spawnJudge(program: string, args: readonly string[], env: NodeJS
   child.stdin.on('error', (error) => (stderr += error.message))
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
   return {
-    async ask<Answer>(task: object): Promise<Answer> {
+    async ask<Reply>(task: object): Promise<Reply> {
       child.stdin.write(`${JSON.stringify(task)}\n`)
       const { done, value } = await lines.next()
       if (!done) return JSON.parse(value)

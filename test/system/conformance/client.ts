@@ -66,21 +66,21 @@ export class ContractClient {
   }
 
   /** Asks until `isIt` says that the answer is the one waited for; fails with the last answer. */
-  async until<T>(ask: () => Promise<T>, isIt: (answer: T) => boolean, forWhat: string): Promise<T> {
+  async until<T>(ask: () => Promise<T>, isIt: (response: T) => boolean, forWhat: string): Promise<T> {
     const end = this.target.runtime.monotonicNow() + longestWaitMs
     for (;;) {
-      const answer = await ask()
-      if (isIt(answer)) return answer
+      const response = await ask()
+      if (isIt(response)) return response
       if (this.target.runtime.monotonicNow() > end) {
-        throw new Error(`Waited ${longestWaitMs} ms for ${forWhat}; the last answer was ${inspect(answer)}`)
+        throw new Error(`Waited ${longestWaitMs} ms for ${forWhat}; the last answer was ${inspect(response)}`)
       }
       await this.wait(1)
     }
   }
 
   /** Asks until the answer is of the request and not of a cluster that is still moving. */
-  settled<T>(ask: () => Promise<T>, codeOf: (answer: T) => number): Promise<T> {
-    return this.until(ask, (answer) => !passing.has(codeOf(answer)), 'a code that does not pass by itself')
+  settled<T>(ask: () => Promise<T>, codeOf: (response: T) => number): Promise<T> {
+    return this.until(ask, (response) => !passing.has(codeOf(response)), 'a code that does not pass by itself')
   }
 
   // Who serves what.
@@ -139,8 +139,8 @@ export class ContractClient {
   ): Promise<string> {
     const topic = freshName('conformance')
     const { partitions = 1, replicationFactor = this.target.facts.brokers } = options
-    const answer = await this.create(topic, { partitions, replicationFactor, configs })
-    expect(answer).toMatchObject({ errorCode: 0 })
+    const response = await this.create(topic, { partitions, replicationFactor, configs })
+    expect(response).toMatchObject({ errorCode: 0 })
     for (const broker of await this.brokers()) {
       await this.until(
         () => this.send(broker, { api: 'Metadata', topics: [topic] }),
@@ -221,9 +221,9 @@ export class ContractClient {
     const { partitionMaxBytes = 1_000_000 } = options
     const limits = { maxWaitMs, minBytes: 1, maxBytes: 1_000_000, partitionMaxBytes }
     const partitions = [{ partition, currentLeaderEpoch, offset, lastFetchedEpoch }]
-    const answer = await this.send(node, { api: 'Fetch', topic, ...limits, partitions }, 'poll')
-    expect(answer.errorCode).toBe(0)
-    return only(answer.partitions)
+    const response = await this.send(node, { api: 'Fetch', topic, ...limits, partitions }, 'poll')
+    expect(response.errorCode).toBe(0)
+    return only(response.partitions)
   }
 
   /** Every batch of a partition, as a reader of everything sees it. */
@@ -231,11 +231,11 @@ export class ContractClient {
     const end = await this.end(topic)
     const batches: FetchedPartition['batches'][number][] = []
     for (let position = 0n; position < end; ) {
-      const answer = await this.fetch(topic, position, { maxWaitMs: 1_000 })
-      expect(answer.errorCode).toBe(0)
-      const last = answer.batches.at(-1)
+      const response = await this.fetch(topic, position, { maxWaitMs: 1_000 })
+      expect(response.errorCode).toBe(0)
+      const last = response.batches.at(-1)
       if (last === undefined) break
-      batches.push(...answer.batches)
+      batches.push(...response.batches)
       position = last.lastOffset + 1n
     }
     return batches
@@ -261,12 +261,12 @@ export class ContractClient {
 
   /** InitProducerId, until it is not put off; must succeed. */
   async minted(transactionalId: string, expected: Pair = noPair, timeoutMs: number = transactionMs): Promise<Pair> {
-    const answer = await this.settled(
+    const response = await this.settled(
       () => this.mint(transactionalId, expected, { timeoutMs }),
       ({ errorCode }) => errorCode,
     )
-    expect(answer).toMatchObject({ errorCode: 0 })
-    return pairOf(answer)
+    expect(response).toMatchObject({ errorCode: 0 })
+    return pairOf(response)
   }
 
   /** AddPartitionsToTxn, once; the codes in the order of the partitions. */
@@ -278,7 +278,7 @@ export class ContractClient {
   ): Promise<readonly number[]> {
     const node = options.node ?? (await this.coordinator(transactionalId))
     const { partition = 0 } = options
-    const { topics: answered } = await this.send(node, {
+    const { topics: responded } = await this.send(node, {
       api: 'AddPartitionsToTxn',
       transactionalId,
       ...pairOf(pair),
@@ -286,7 +286,7 @@ export class ContractClient {
     })
     // Kafka answers topics in any order.
     return topics.map(
-      (wanted) => answered.find(({ topic }) => topic === wanted)?.partitions[0]?.errorCode ?? Number.NaN,
+      (wanted) => responded.find(({ topic }) => topic === wanted)?.partitions[0]?.errorCode ?? Number.NaN,
     )
   }
 
@@ -363,9 +363,9 @@ export class ContractClient {
     values: readonly string[],
     baseSequence: number = 0,
   ): Promise<bigint> {
-    const answer = await this.produce(topic, values, { transactionalId, pair, baseSequence })
-    expect(answer).toMatchObject({ errorCode: 0 })
-    return answer.baseOffset
+    const response = await this.produce(topic, values, { transactionalId, pair, baseSequence })
+    expect(response).toMatchObject({ errorCode: 0 })
+    return response.baseOffset
   }
 
   /** EndTxn, once. */

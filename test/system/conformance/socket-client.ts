@@ -129,14 +129,14 @@ const codecs: { readonly [A in OtherApi]: HandCodec<A> } = {
     },
     read: (body, _, version) => {
       const topics = body.topics(() => {
-        const answered = {
+        const responded = {
           partition: body.reader.int32(),
           errorCode: body.reader.int16(),
           baseOffset: body.reader.int64(),
         }
         body.reader.int64()
         body.reader.int64()
-        if (version < 8) return { ...answered, errorMessage: null, recordErrors: [] }
+        if (version < 8) return { ...responded, errorMessage: null, recordErrors: [] }
         const recordErrors = body.array(() => {
           const error = { batchIndex: body.reader.int32(), message: body.string() }
           body.tags()
@@ -144,7 +144,7 @@ const codecs: { readonly [A in OtherApi]: HandCodec<A> } = {
         })
         const errorMessage = body.string()
         body.tags()
-        return { ...answered, errorMessage, recordErrors }
+        return { ...responded, errorMessage, recordErrors }
       })
       return { topics }
     },
@@ -172,7 +172,7 @@ const codecs: { readonly [A in OtherApi]: HandCodec<A> } = {
       const errorCode = reader.int16()
       reader.int32()
       const topics = body.topics(() => {
-        const answered = {
+        const responded = {
           partition: reader.int32(),
           errorCode: reader.int16(),
           highWatermark: reader.int64(),
@@ -187,7 +187,7 @@ const codecs: { readonly [A in OtherApi]: HandCodec<A> } = {
         reader.int32()
         body.bytes()
         body.tags()
-        return { ...answered, abortedTransactions, batches: [] }
+        return { ...responded, abortedTransactions, batches: [] }
       })
       return { errorCode, topics }
     },
@@ -211,7 +211,7 @@ const codecs: { readonly [A in OtherApi]: HandCodec<A> } = {
       const { reader } = body
       reader.int32()
       const topics = body.topics(() => {
-        const answered = {
+        const responded = {
           partition: reader.int32(),
           errorCode: reader.int16(),
           timestamp: reader.int64(),
@@ -219,7 +219,7 @@ const codecs: { readonly [A in OtherApi]: HandCodec<A> } = {
           leaderEpoch: reader.int32(),
         }
         body.tags()
-        return answered
+        return responded
       })
       return { topics }
     },
@@ -333,9 +333,9 @@ const codecs: { readonly [A in OtherApi]: HandCodec<A> } = {
       body.reader.int32()
       const [errorCode = -1] = body.array(() => {
         body.name()
-        const answered = body.reader.int16()
+        const responded = body.reader.int16()
         body.tags()
-        return answered
+        return responded
       })
       return { errorCode }
     },
@@ -356,14 +356,14 @@ const codecs: { readonly [A in OtherApi]: HandCodec<A> } = {
     read: (body) => {
       const { reader } = body
       reader.int32()
-      const [answered] = body.array(() => {
+      const [responded] = body.array(() => {
         body.name()
         return body.array(() => {
           reader.int32()
           return { lowWatermark: reader.int64(), errorCode: reader.int16() }
         })[0]
       })
-      return answered ?? { lowWatermark: -1n, errorCode: -1 }
+      return responded ?? { lowWatermark: -1n, errorCode: -1 }
     },
   },
   AlterConfigs: {
@@ -377,13 +377,13 @@ const codecs: { readonly [A in OtherApi]: HandCodec<A> } = {
     },
     read: (body) => {
       body.reader.int32()
-      const [answered] = body.array(() => {
+      const [responded] = body.array(() => {
         const read = { errorCode: body.reader.int16(), errorMessage: body.string() }
         body.reader.int8()
         body.name()
         return read
       })
-      return answered ?? { errorCode: -1, errorMessage: null }
+      return responded ?? { errorCode: -1, errorMessage: null }
     },
   },
   ListGroups: {
@@ -435,9 +435,9 @@ function readCode({ reader }: Body): { readonly errorCode: number } {
 function readTopicCodes(body: Body): ServedResponse<'OffsetCommit'> {
   body.reader.int32()
   const topics = body.topics(() => {
-    const answered = { partition: body.reader.int32(), errorCode: body.reader.int16() }
+    const responded = { partition: body.reader.int32(), errorCode: body.reader.int16() }
     body.tags()
-    return answered
+    return responded
   })
   return { topics }
 }
@@ -457,8 +457,8 @@ export class SocketClient implements OtherClient {
     const body = new Body(isFlexibleBody)
     codec.write(body, request, version)
     const connection = await opening
-    const answer = await connection.request(request.api, version, body.writer.toBuffer())
-    return codec.read(new Body(isFlexibleBody, answer), request, version)
+    const response = await connection.request(request.api, version, body.writer.toBuffer())
+    return codec.read(new Body(isFlexibleBody, response), request, version)
   }
 
   /** A broker that was stopped is dialled anew by the next request. */

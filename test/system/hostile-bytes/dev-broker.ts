@@ -10,15 +10,15 @@ import { BodyWriter } from '../../testing/dev-broker/versioned-wire.js'
 import type { Decoder } from './fuzz.js'
 
 /** Undefined where no answer has come after a second: a request may ask for a longer wait. Throws why the connection was closed. */
-async function answersTo(bytes: Buffer): Promise<readonly Buffer[] | undefined> {
+async function responsesTo(bytes: Buffer): Promise<readonly Buffer[] | undefined> {
   const clock = new ManualClock()
   const cluster = new MemoryCluster({ runtime: clock, internalPartitions: 1 })
   cluster.createTopic('t', { partitions: 4 })
-  const answers: Buffer[] = []
+  const responses: Buffer[] = []
   const socket = new Duplex({
     read: () => {},
-    write: (answer, _, done) => {
-      answers.push(answer)
+    write: (response, _, done) => {
+      responses.push(response)
       done()
     },
   })
@@ -28,7 +28,7 @@ async function answersTo(bytes: Buffer): Promise<readonly Buffer[] | undefined> 
   void converse(socket as Socket, { nodeId: 1, cluster, advertised: (node) => node, log })
   await clock.advance(1_000)
   if (reasons.length > 0) throw new Error(reasons.join())
-  return answers.length > 0 ? answers : undefined
+  return responses.length > 0 ? responses : undefined
 }
 
 function requestOf(apiKey: number, version: number, write: (body: BodyWriter, version: number) => void): Buffer {
@@ -49,7 +49,7 @@ export const decoders: readonly Decoder[] = servedApis.map(({ name, apiKey, minV
     .flatMap(({ request }) =>
       Array.from({ length: maxVersion - minVersion + 1 }, (_, index) => requestOf(apiKey, minVersion + index, request)),
     ),
-  decode: answersTo,
+  decode: responsesTo,
   // A Produce with acks 0 gets no response, so Kafka too reports its refusal by closing the connection.
   isOwnError: (error) => /closed: malformed: | is not served|acks 0 was refused with code/.test(String(error)),
   seal: (bytes) => framed(bytes.subarray(4)),

@@ -105,7 +105,7 @@ function refusedRecord(): Buffer {
   return writer.compactString('refused').tags().tags().int32(0).tags().toBuffer()
 }
 
-function answersTo(api: ApiName): readonly Buffer[] {
+function responsesTo(api: ApiName): readonly Buffer[] {
   if (api === 'ConsumerGroupDescribe') return [oneConsumer()]
   if (api === 'StreamsGroupDescribe') return [oneStreamsMember()]
   if (api === 'ListGroups') return [oneListedGroup()]
@@ -120,7 +120,7 @@ export const decoders: readonly Decoder[] = [
   ...Object.values(codecs).map(
     (codec): Decoder => ({
       name: `answer to ${codec.name}`,
-      samples: answersTo(codec.name),
+      samples: responsesTo(codec.name),
       decode: (bytes) => decodePayload(codec as ApiCodec<ApiName>, codec.maxVersion, bytes),
       isOwnError,
       ...(codec.name === 'ListTransactions' && { shapes: { transactions } }),

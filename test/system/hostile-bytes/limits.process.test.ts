@@ -78,8 +78,8 @@ describe('compressed batches', () => {
 
   test('of all partitions of an answer share those 8 MiB', () => {
     const bytes = packed(batchOf(1, mebibyte), 'gzip', zlib.gzipSync)
-    const answer = new Writer()
-    const writer = new FieldWriter(answer, true).end().int32(0).int16(0).int32(0)
+    const reply = new Writer()
+    const writer = new FieldWriter(reply, true).end().int32(0).int16(0).int32(0)
     writer.array(['orders'], (_, topic) => {
       writer.string(topic).array([...Array(10).keys()], (__, partition) => {
         writer.int32(partition).int16(0).int64(1n).int64(1n).int64(0n)
@@ -89,7 +89,7 @@ describe('compressed batches', () => {
       writer.end()
     })
     writer.end()
-    const { response } = decodePayload(fetch, 12, answer.bytes())
+    const { response } = decodePayload(fetch, 12, reply.bytes())
     expect(response.partitions.map(({ batches }) => batches.length)).toEqual([1, 1, 1, 1, 1, 1, 1, 1, 0, 0])
   })
 

@@ -48,7 +48,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       context.onTestFinished(() => proxy.close())
       const written = proxy.rule({ api: 'Produce', when: (one) => one.mentions('"label":"m2"') }, { do: 'holdAnswer' })
       const first = startMandate([...words, proxy.bootstrap.join()], { input })
-      await (await written.hit()).answered
+      await (await written.hit()).responded
       first.process.kill('SIGKILL')
       expect(await first.finished).toMatchObject({ signal: 'SIGKILL' })
 

@@ -33,7 +33,7 @@ export interface Seen {
 
 async function allTopics(): Promise<readonly { readonly topic: string; readonly partitions: readonly Placed[] }[]> {
   const outcome = await cluster.serve<'Metadata'>(1, { api: 'Metadata', topics: null }, { version: 12, clientId: null })
-  if (outcome.kind !== 'answer') throw new Error('Broker 1 does not respond')
+  if (outcome.kind !== 'response') throw new Error('Broker 1 does not respond')
   return outcome.response.topics
 }
 

@@ -64,7 +64,7 @@ function readNow(process: Process, log: Log, tick: number): Reading {
 /** What a DescribeTransactions of the role answers now. */
 export function describeRoles({ state, producerId, producerEpoch }: Coordinator, tick: number): Lookup {
   const found = state !== 'unknown'
-  return { found, state: found ? state : '', producerId, producerEpoch, sentAt: msAt(tick), answeredAt: msAt(tick) }
+  return { found, state: found ? state : '', producerId, producerEpoch, sentAt: msAt(tick), respondedAt: msAt(tick) }
 }
 
 /** The process after a look at the role, where its state asks for one. */

@@ -87,12 +87,12 @@ export class Outage {
       if (this.#isOn && hit !== undefined && 'operations' in fault) {
         const response = refused(fault, request, async (allowed) => {
           const outcome = await served.serve(nodeId, allowed, context)
-          if (outcome.kind !== 'answer') throw new Error(`${allowed.api} got no response`)
+          if (outcome.kind !== 'response') throw new Error(`${allowed.api} got no response`)
           return outcome.response
         })
         if (response !== undefined) {
           hit()
-          return { kind: 'answer', response: await response }
+          return { kind: 'response', response: await response }
         }
       }
       if (this.#isOn && request.api === 'Metadata' && request.topics?.some((name) => this.#isLeaderless(name))) hit?.()

@@ -256,7 +256,7 @@ function isPlainMint(request: ServedRequest): boolean {
 }
 
 /** The answer to the next requests of one API is lost, or comes very late. */
-const unanswered: Fault = (world) => {
+const withoutResponse: Fault = (world) => {
   const api = oneOf(world, [...transactionApis, 'DescribeTransactions', 'ListOffsets', 'Fetch'] as const)
   if (api === undefined) return undefined
   const fault = oneOf(world, [
@@ -475,7 +475,7 @@ export const faults: readonly { readonly name: string; readonly weight: number; 
   { name: 'cut off at a request', weight: 8, begin: silencedAtRequest },
   { name: 'outage awaited', weight: 4, begin: outageInTransaction },
   { name: 'copy awaited', weight: 6, begin: copied },
-  { name: 'request unanswered', weight: 10, begin: unanswered },
+  { name: 'request unanswered', weight: 10, begin: withoutResponse },
   { name: 'request refused', weight: 4, begin: refusal },
   { name: 'broker away', weight: 4, begin: brokerDown },
   { name: 'leader moved', weight: 4, begin: moveLeader },

@@ -110,19 +110,19 @@ export class Newcomers {
       counts: new Counts(),
       weather: { latencyMs: [0.1, 1.5], breaks: chance, late: chance, lateMs: 4_000, pollMs: 0, fleetPollMs: 0 },
     })
-    let unanswered = 0
+    let withoutResponse = 0
     const isOfTransactions = (api: string): boolean => api === 'DescribeTransactions' || api === 'ListTransactions'
     const connection = new ObservedConnection(
       new MemoryConnection({ cluster: asNewcomer(cluster), network, runtime: process }),
       (request) => {
-        if (isOfTransactions(request.api)) unanswered += 1
+        if (isOfTransactions(request.api)) withoutResponse += 1
         if (/^(InitProducerId|Produce|AddPartitionsToTxn|EndTxn)$/.test(request.api)) {
           world.history.violations.push(`${name} sent ${request.api} for ${call}`)
         }
         return request
       },
       ({ api }, response) => {
-        if (isOfTransactions(api) && !hasError(response)) unanswered -= 1
+        if (isOfTransactions(api) && !hasError(response)) withoutResponse -= 1
       },
     )
     const client = new CoordinationClient({
@@ -154,7 +154,7 @@ export class Newcomers {
           status,
           readableBelow: readable.get(status.role) ?? 0n,
           holderLeftMs: this.#leftMs(status.role, String(token)),
-          wasTroubled: chance > 0 || unanswered > 0,
+          wasTroubled: chance > 0 || withoutResponse > 0,
         })
       }
     } catch (error) {

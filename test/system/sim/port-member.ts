@@ -146,7 +146,7 @@ export class PortMember {
 
   async #mint(): Promise<Pair | undefined> {
     for (let tries = 0; tries < 20 && !this.#isOver; tries += 1) {
-      const answer = await this.#ask(
+      const response = await this.#ask(
         {
           api: 'InitProducerId',
           transactionalId: this.#role,
@@ -156,9 +156,9 @@ export class PortMember {
         },
         pinned.InitProducerId,
       )
-      if (answer?.errorCode === code.none) {
-        this.#world.noteMint(this.#role, answer)
-        return { producerId: answer.producerId, producerEpoch: answer.producerEpoch }
+      if (response?.errorCode === code.none) {
+        this.#world.noteMint(this.#role, response)
+        return { producerId: response.producerId, producerEpoch: response.producerEpoch }
       }
       await this.#sleep(retryMs)
     }
@@ -170,11 +170,11 @@ export class PortMember {
       { topic: coordinationTopic, partitions: [this.#world.partitionOf(this.#role)] },
       { topic: guardedTopic, partitions: [this.#world.setting.guardedPartitions - 1] },
     ]
-    const answer = await this.#ask(
+    const response = await this.#ask(
       { api: 'AddPartitionsToTxn', transactionalId: this.#role, ...pair, topics },
       pinned.AddPartitionsToTxn,
     )
-    const errorCode = answer?.topics[0]?.partitions[0]?.errorCode
+    const errorCode = response?.topics[0]?.partitions[0]?.errorCode
     if (errorCode === code.none) return 'ok'
     return errorCode === code.producerFenced || errorCode === code.invalidProducerIdMapping ? 'fenced' : 'busy'
   }
@@ -247,7 +247,7 @@ export class PortMember {
   ): Promise<ServedResponse<A> | undefined> {
     await this.#sleep(0.2 + this.#world.random())
     const outcome = await this.#world.cluster.serve(nodeId, request, { version, clientId: null })
-    return outcome.kind === 'answer' ? outcome.response : undefined
+    return outcome.kind === 'response' ? outcome.response : undefined
   }
 
   #sleep(ms: number): Promise<void> {

@@ -23,9 +23,9 @@ async function highWatermark(connection: WireConnection, topic: string, offset: 
   body.array([topic], (writer, name) => {
     writer.string(name).array([0], (inner, index) => inner.int32(index).int64(offset).int64(-1n).int32(1_000))
   })
-  const answer = await connection.request('Fetch', 5, body.toBuffer())
-  answer.int32()
-  const found = onlyPartition(answer, (reader) => ({ code: reader.int16(), highWatermark: reader.int64() }))
+  const response = await connection.request('Fetch', 5, body.toBuffer())
+  response.int32()
+  const found = onlyPartition(response, (reader) => ({ code: reader.int16(), highWatermark: reader.int64() }))
   return found?.code === 0 ? found.highWatermark : undefined
 }
 

@@ -70,13 +70,13 @@ async function sceneOn(bootstrap: readonly string[], { onTestFinished }: TestCon
 /** Lets a held write reach the broker. Resolves with the error code of its first partition. */
 async function deliver(held: ProxiedRequest): Promise<number> {
   held.release()
-  const answer = new WireReader(await held.answered)
-  if (held.api === 'TxnOffsetCommit') answer.int32() // Throttle time.
-  answer.unsignedVarint()
-  answer.compactString()
-  answer.unsignedVarint()
-  answer.int32()
-  return answer.int16()
+  const response = new WireReader(await held.responded)
+  if (held.api === 'TxnOffsetCommit') response.int32() // Throttle time.
+  response.unsignedVarint()
+  response.compactString()
+  response.unsignedVarint()
+  response.int32()
+  return response.int16()
 }
 
 /** Holds the next request of `api` that `write` sends, and cuts the client off from it, so that it sends it again. */

@@ -94,7 +94,7 @@ describe.each(kinds())('lifecycle: $name', ({ name, kind }) => {
             const acquired = client.acquire(role, { signal: abort.signal })
             acquired.catch(() => undefined)
             const held = await rule.hit()
-            if (fault === 'holdAnswer' && match.api !== 'Fetch') await held.answered
+            if (fault === 'holdAnswer' && match.api !== 'Fetch') await held.responded
 
             const endedAt = performance.now()
             let closed = Promise.resolve()

@@ -68,11 +68,11 @@ async function transactionalIds(broker: string, prefix: string): Promise<readonl
     const none: readonly string[] = []
     const body = new WireWriter().compactArray(none, (writer, state) => writer.compactString(state))
     body.compactArray(none, (writer, id) => writer.int64(BigInt(id))).tags()
-    const answer = await connection.request('ListTransactions', 0, body.toBuffer())
-    answer.int32()
-    expect(answer.int16()).toBe(0)
-    answer.compactArray((state) => state.compactString())
-    const ids = answer.compactArray((transaction) => {
+    const response = await connection.request('ListTransactions', 0, body.toBuffer())
+    response.int32()
+    expect(response.int16()).toBe(0)
+    response.compactArray((state) => state.compactString())
+    const ids = response.compactArray((transaction) => {
       const id = String(transaction.compactString())
       transaction.int64()
       transaction.compactString()

@@ -70,7 +70,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         const mints = proxy.count('InitProducerId')
         const commit = proxy.rule({ api: 'EndTxn', times: Number.POSITIVE_INFINITY }, { do: 'holdAnswer' })
         const sending = holder.ask({ do: 'send', role, record: oneRecord(guarded, 'applied') })
-        await (await commit.hit()).answered
+        await (await commit.hit()).responded
         const resigning = holder.call({ do: 'resign', role })
         // The resignation waits for the send; both are in the process when it is stopped.
         await holder.call({ do: 'remainingMs', role })
@@ -195,7 +195,7 @@ describe.each(kinds())('$name', ({ kind }) => {
           // The roster does not tell: the earlier one may stand in it under the same id.
           while ((await registrationCount()) < before) await delay(10)
           request.release()
-          await request.answered
+          await request.responded
           // The late one, and the registration that answers it.
           for (let count = before; count !== before + 2; count = await registrationCount()) {
             expect(count).toBeLessThan(before + 2)
@@ -312,7 +312,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         // The log tells it nothing meanwhile.
         const acquired = late.acquire(role)
         const lookup = await rule.hit()
-        await lookup.answered
+        await lookup.responded
         const blind = proxy.rule({ api: 'Fetch', times: Number.POSITIVE_INFINITY }, { do: 'holdAnswer' })
         const leadership = await prompt.acquire(role, { staggerMs: 100 })
         // Until look and end are both too old (I10, fresh knowledge); sooner, what it may cost is one needless take-over.
@@ -352,7 +352,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         await described
         const sending = leadership.send(oneRecord(guarded, 'held up'))
         await block.hit()
-        await (await minted).answered
+        await (await minted).responded
         expect(outcomesOf(await readCommittedLog(bootstrap, guarded), 'held up'), 'it was minted meanwhile').toEqual([])
         block.release()
         await sending
@@ -370,7 +370,7 @@ function fetched(proxy: FrameProxy, role: string): Promise<void> {
   return new Promise((resolve) => {
     const watch = (request: ProxiedRequest): boolean => {
       if (request.api === 'Fetch') {
-        request.answered.then(
+        request.responded.then(
           (body) => body.includes(role) && resolve(),
           () => undefined,
         )

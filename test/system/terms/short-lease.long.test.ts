@@ -73,9 +73,9 @@ describeWithOwnKafka('a lease of 2 s on three brokers', { nodes: 3, transactionV
       else owner?.child.send({ command: 'dieWriting', entities })
       await owner?.child.ended
       const diedAt = Date.now()
-      const answer = await successor?.child.ask({ command: 'call', entities })
-      expect(answer?.value).toEqual(entities.map(() => round + 2))
-      times[round % 2 === 0 ? 'idle' : 'in a transaction']?.push(Number(answer?.at) - diedAt)
+      const response = await successor?.child.ask({ command: 'call', entities })
+      expect(response?.value).toEqual(entities.map(() => round + 2))
+      times[round % 2 === 0 ? 'idle' : 'in a transaction']?.push(Number(response?.at) - diedAt)
       await expect.poll(() => Math.min(...lastRead.values()), { timeout: 60_000 }).toBeGreaterThan(diedAt)
       times['committed readers']?.push(Math.max(...lastRead.values()) - diedAt)
       await group.add()
@@ -95,10 +95,10 @@ describeWithOwnKafka('a lease of 2 s on three brokers', { nodes: 3, transactionV
       Array.from({ length: 100 }, (_, index) => `${memberId}-${index}`)
     const entities = short.pods.flatMap(entitiesOf)
     const terms = async (of: (pod: Pod) => string[]): Promise<ReadonlySet<unknown>> => {
-      const answers = await Promise.all(
+      const responses = await Promise.all(
         short.pods.map((pod) => pod.child.ask({ command: 'callOwn', entities: of(pod) })),
       )
-      return new Set(answers.flatMap(({ value }) => value))
+      return new Set(responses.flatMap(({ value }) => value))
     }
     let before = await terms(entitiesOf)
     let moves = 0

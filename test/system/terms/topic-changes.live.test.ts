@@ -111,14 +111,14 @@ describe.each(kinds())('$name', ({ name: kindName, kind }) => {
           const setting = scene.setting === 'topic id' ? expect.stringMatching(/^(topic id|existence)$/) : scene.setting
           const told = { code: 'TOPIC', topic, setting }
           for (;;) {
-            const answer = await observer.describe(role).catch((reason: unknown) => reason)
-            if (isCoordinationError(answer)) {
-              if (answer.code === 'TOPIC') {
-                expect(answer).toMatchObject(told)
+            const response = await observer.describe(role).catch((reason: unknown) => reason)
+            if (isCoordinationError(response)) {
+              if (response.code === 'TOPIC') {
+                expect(response).toMatchObject(told)
                 break
               }
-              expect(answer.code).toBe('TRANSPORT')
-            } else states.add((answer as { state: string }).state)
+              expect(response.code).toBe('TRANSPORT')
+            } else states.add((response as { state: string }).state)
             await delay(50)
           }
           const noticedMs = performance.now() - changedAt
@@ -196,9 +196,9 @@ describeWithBrokers('a coordination topic whose log was cut back', () => {
 
       expect(await ended).toMatchObject({ code: 'TOPIC', topic, setting: 'end' })
       for (;;) {
-        const answer = await observer.describe(role).catch((reason: unknown) => reason)
-        if (isCoordinationError(answer, 'TOPIC')) break
-        if (!isCoordinationError(answer, 'TRANSPORT')) expect(answer).not.toMatchObject({ state: 'vacant' })
+        const response = await observer.describe(role).catch((reason: unknown) => reason)
+        if (isCoordinationError(response, 'TOPIC')) break
+        if (!isCoordinationError(response, 'TRANSPORT')) expect(response).not.toMatchObject({ state: 'vacant' })
         await delay(50)
       }
       await untouched.renew()

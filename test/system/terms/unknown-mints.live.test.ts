@@ -77,7 +77,7 @@ describe.each(kinds())('$name', ({ kind }) => {
           const [held] = rule.treated
           const release = async (): Promise<void> => {
             held?.release()
-            await held?.answered
+            await held?.responded
           }
           if (during === 'no transaction') {
             await lookWhenFinished(bootstrap, role)
@@ -152,7 +152,7 @@ describe.each(kinds())('$name', ({ kind }) => {
           const [held] = rule.treated
           const release = async (): Promise<void> => {
             held?.release()
-            await held?.answered
+            await held?.responded
           }
           if (during === 'no transaction') {
             await lookWhenFinished(bootstrap, role)
@@ -196,7 +196,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         await commit.hit()
         const [held] = mint.treated
         held?.release()
-        await held?.answered
+        await held?.responded
         commit.release()
         const leadership = await leader.term(1)
         await leadership.renew()
@@ -265,7 +265,7 @@ describe.each(kinds())('$name', ({ kind }) => {
           const [held] = rule.treated
           const release = async (): Promise<void> => {
             held?.release()
-            await held?.answered
+            await held?.responded
           }
           if (during === 'no transaction') {
             await lookWhenFinished(bootstrap, role)
@@ -312,7 +312,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         const [held] = rule.treated
         await lookWhenFinished(bootstrap, role)
         held?.release()
-        await held?.answered
+        await held?.responded
         expect((await describeRoles(bootstrap, role)).state).toBe('Ongoing')
         expect(await leadership.resign()).toBe('resigned')
         expectTruth(await readCommittedLog(bootstrap, guarded), 'done', 'done')

@@ -114,10 +114,10 @@ describe.each(kinds())('$name', ({ kind }) => {
     })
 
     // The long form loses them in every way.
-    const answerFaults = isLongForm ? (['dropAnswer', 'cutAnswer'] as const) : (['dropAnswer'] as const)
+    const responseFaults = isLongForm ? (['dropAnswer', 'cutAnswer'] as const) : (['dropAnswer'] as const)
     const endlessFaults = isLongForm ? (['dropAnswer', 'drop'] as const) : (['dropAnswer'] as const)
 
-    describe.each(answerFaults)('applied, but the answer is lost (%s)', (fault) => {
+    describe.each(responseFaults)('applied, but the answer is lost (%s)', (fault) => {
       test.concurrent.each(operations)('$name', async ({ name, match, taints, run }) => {
         const { bootstrap } = cluster()
         const [role, group] = [freshName('doubt'), freshName('group')]
@@ -188,7 +188,7 @@ describe.each(kinds())('$name', ({ kind }) => {
             (await leader.current()).transact(async (transaction) => {
               await transaction.send(oneRecord(guarded, 'before'))
               held?.release()
-              await held?.answered
+              await held?.responded
               await transaction.send(oneRecord(guarded, 'after'))
               if (then === 'aborts') throw aborted
             }),
@@ -282,8 +282,8 @@ describe.each(kinds())('$name', ({ kind }) => {
 
       const record = (value: string): readonly HandMadeRecord[] => [{ key: 'k', value }]
       const good = async (ask: () => Promise<number | { readonly errorCode: number }>): Promise<void> => {
-        const answer = await untilIdle(ask)
-        expect(typeof answer === 'number' ? answer : answer.errorCode).toBe(0)
+        const response = await untilIdle(ask)
+        expect(typeof response === 'number' ? response : response.errorCode).toBe(0)
       }
 
       test.concurrent('a sequence number reused for another record: the write is reported as done, but is lost', async () => {

@@ -34,10 +34,10 @@ async function forgeAs(
   try {
     const produce = (): ReturnType<HandMade['produce']> =>
       wire.produce(pair, topic, [record], { transactional: false, baseSequence })
-    let answer = await produce()
+    let response = await produce()
     // INVALID_TXN_STATE: the marker of the leader's last transaction is not written yet.
-    while (answer.errorCode === 48) answer = await produce()
-    const { errorCode, baseOffset } = answer
+    while (response.errorCode === 48) response = await produce()
+    const { errorCode, baseOffset } = response
     expect(errorCode).toBe(0)
     return baseOffset
   } finally {

@@ -12,7 +12,7 @@ import { servedApis } from '../../../src/testing/dev-broker/served-apis.js'
 import type { DevBroker } from '../../../src/testing/index.js'
 import { startDevBroker } from '../../../src/testing/index.js'
 import { kafkaAt } from '../../support/kafkajs.js'
-import { answer, ScriptedServing } from './scripted-serving.js'
+import { respond, ScriptedServing } from './scripted-serving.js'
 
 const identity = { transactionalId: 'role', producerId: 2n ** 62n, producerEpoch: 32_766 }
 const batch = {
@@ -59,7 +59,7 @@ interface Exchange<A extends ApiName> {
   /** What the cluster is asked, where it is more than the request. */
   readonly asked?: object
   /** What the cluster answers. */
-  readonly answered: object
+  readonly responded: object
   /** What the library is told, where it is another thing. */
   readonly told?: object
 }
@@ -71,7 +71,7 @@ type Unserved = 'ConsumerGroupDescribe' | 'StreamsGroupDescribe' | 'ListGroups'
 const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
   ApiVersions: {
     request: { api: 'ApiVersions' },
-    answered: { errorCode: 0, apis: [], features: new Map([['transaction.version', 2]]) },
+    responded: { errorCode: 0, apis: [], features: new Map([['transaction.version', 2]]) },
     told: {
       errorCode: 0,
       apis: servedApis.map(({ apiKey, minVersion, maxVersion }) => ({ apiKey, minVersion, maxVersion })),
@@ -80,7 +80,7 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
   },
   Metadata: {
     request: { api: 'Metadata', topics: ['t', 'ü'], withAuthorizedOperations: true },
-    answered: {
+    responded: {
       brokers: [elsewhere],
       clusterId: null,
       controllerId: -1,
@@ -98,11 +98,11 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
   },
   FindCoordinator: {
     request: { api: 'FindCoordinator', keyType: 'transaction', key: 'role' },
-    answered: { errorCode: 0, errorMessage: 'well', node: elsewhere },
+    responded: { errorCode: 0, errorMessage: 'well', node: elsewhere },
   },
   FindCoordinators: {
     request: { api: 'FindCoordinators', keyType: 'group', keys: ['a', 'b'] },
-    answered: {
+    responded: {
       coordinators: [
         { key: 'a', errorCode: 0, node: elsewhere },
         { key: 'b', errorCode: 15, node: { id: -1, host: '', port: -1 } },
@@ -111,13 +111,13 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
   },
   InitProducerId: {
     request: { api: 'InitProducerId', ...identity, transactionTimeoutMs: 30_000 },
-    answered: { errorCode: 90, producerId: -1n, producerEpoch: -1 },
+    responded: { errorCode: 90, producerId: -1n, producerEpoch: -1 },
   },
   AddPartitionsToTxn: {
     request: { api: 'AddPartitionsToTxn', ...identity, topics: [{ topic: 't', partitions: [2] }] },
-    answered: topicErrors,
+    responded: topicErrors,
   },
-  AddOffsetsToTxn: { request: { api: 'AddOffsetsToTxn', ...identity, groupId: 'g' }, answered: { errorCode: 51 } },
+  AddOffsetsToTxn: { request: { api: 'AddOffsetsToTxn', ...identity, groupId: 'g' }, responded: { errorCode: 51 } },
   Produce: {
     request: {
       api: 'Produce',
@@ -126,7 +126,7 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
       topics: [{ topic: 't', partitions: [{ partition: 2, batch }] }],
     },
     asked: { acks: -1 },
-    answered: {
+    responded: {
       topics: [
         {
           topic: 't',
@@ -145,7 +145,7 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
   },
   EndTxn: {
     request: { api: 'EndTxn', ...identity, committed: false },
-    answered: { errorCode: 47, producerId: -1n, producerEpoch: -1 },
+    responded: { errorCode: 47, producerId: -1n, producerEpoch: -1 },
     told: { errorCode: 47 },
   },
   TxnOffsetCommit: {
@@ -156,7 +156,7 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
       topics: [{ topic: 't', partitions: [{ partition: 2, offset: 2n ** 40n, leaderEpoch: 4, metadata: null }] }],
     },
     asked: { generationId: -1, memberId: '' },
-    answered: topicErrors,
+    responded: topicErrors,
   },
   Fetch: {
     request: {
@@ -182,7 +182,7 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
         },
       ],
     },
-    answered: {
+    responded: {
       errorCode: 0,
       topics: [
         {
@@ -239,7 +239,7 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
         },
       ],
     },
-    answered: {
+    responded: {
       topics: [
         { topic: 't', partitions: [{ partition: 0, errorCode: 74, timestamp: -1n, offset: -1n, leaderEpoch: -1 }] },
       ],
@@ -248,7 +248,7 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
   },
   DescribeTransactions: {
     request: { api: 'DescribeTransactions', transactionalIds: ['role', 'ü'] },
-    answered: { transactions: [describedTransaction] },
+    responded: { transactions: [describedTransaction] },
   },
   CreateTopics: {
     request: {
@@ -259,17 +259,17 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
       configs: new Map([['cleanup.policy', 'compact']]),
       timeoutMs: 1500,
     },
-    answered: { errorCode: 36, errorMessage: 'there' },
+    responded: { errorCode: 36, errorMessage: 'there' },
   },
-  DescribeConfigs: { request: { api: 'DescribeConfigs', topic: 't' }, answered: configs },
-  DescribeBrokerConfigs: { request: { api: 'DescribeBrokerConfigs', broker: 1 }, answered: configs },
+  DescribeConfigs: { request: { api: 'DescribeConfigs', topic: 't' }, responded: configs },
+  DescribeBrokerConfigs: { request: { api: 'DescribeBrokerConfigs', broker: 1 }, responded: configs },
   ListTransactions: {
     request: { api: 'ListTransactions', states: ['Ongoing'], producerIds: [4242n], longerThanMs: 1000 },
-    answered: { errorCode: 0, transactions: [{ transactionalId: 'role', producerId: 2n ** 62n, state: 'Ongoing' }] },
+    responded: { errorCode: 0, transactions: [{ transactionalId: 'role', producerId: 2n ** 62n, state: 'Ongoing' }] },
   },
   DescribeProducers: {
     request: { api: 'DescribeProducers', topic: 't', partitions: [0, 1] },
-    answered: {
+    responded: {
       partitions: [
         {
           partition: 0,
@@ -284,7 +284,7 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
   FetchCommitted: {
     request: { api: 'FetchCommitted', maxWaitMs: 5, minBytes: 1, maxBytes: 900, partitionMaxBytes: 300, topics: [] },
     asked: { api: 'Fetch', isolation: 1, partitionMaxBytes: undefined },
-    answered: {
+    responded: {
       errorCode: 0,
       topics: [
         {
@@ -307,7 +307,7 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
   OffsetFetch: {
     request: { api: 'OffsetFetch', groupId: 'g', topics: [{ topic: 't', partitions: [0, 1] }] },
     asked: { topics: undefined },
-    answered: {
+    responded: {
       errorCode: 0,
       offsets: [0, 1].map((partition) => ({ topic: 't', partition, offset: 9n, leaderEpoch: 4, metadata: null })),
       undecided: [{ topic: 't', partition: 1 }],
@@ -327,7 +327,7 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
   },
   DescribeGroups: {
     request: { api: 'DescribeGroups', groupId: 'g' },
-    answered: {
+    responded: {
       errorCode: 0,
       state: 'Stable',
       protocolType: 'consumer',
@@ -339,11 +339,11 @@ const exchanges: { readonly [A in Exclude<ApiName, Unserved>]: Exchange<A> } = {
   DeleteTopics: {
     request: { api: 'DeleteTopics', topic: 't', timeoutMs: 7 },
     asked: { timeoutMs: undefined },
-    answered: { errorCode: 29 },
+    responded: { errorCode: 29 },
   },
   DescribeAcls: {
     request: { api: 'DescribeAcls', topic: 't' },
-    answered: {
+    responded: {
       errorCode: 0,
       errorMessage: null,
       bindings: [
@@ -361,7 +361,7 @@ beforeAll(async () => {
   const cluster = new ScriptedServing(({ request }) => {
     const name = request.api === 'Fetch' && request.isolation === 1 ? 'FetchCommitted' : request.api
     const exchange: Exchange<ApiName> | undefined = Object.entries(exchanges).find(([api]) => api === name)?.[1]
-    return answer(exchange?.answered ?? {})
+    return respond(exchange?.responded ?? {})
   })
   broker = await startDevBroker({ cluster })
   const kafka = kafkaAt(broker.bootstrap)
@@ -379,18 +379,18 @@ test.each<ApiRequest<Unserved>>([
   { api: 'ListGroups', type: 'share' },
 ])('$api is not served, and fails alone', async (request) => {
   const options = { expiresAt: systemRuntime.monotonicNow() + 15_000 }
-  const [refused, answered] = await Promise.allSettled([
+  const [refused, responded] = await Promise.allSettled([
     connection.request('seed', 'work', request, options),
     connection.request('seed', 'work', { api: 'DescribeGroups', groupId: 'g' }, options),
   ])
   expect(refused).toMatchObject({ reason: { name: 'RequestFailure', kind: 'unsupported', written: false } })
-  expect(answered).toMatchObject({ value: { state: 'Stable' } })
+  expect(responded).toMatchObject({ value: { state: 'Stable' } })
 })
 
 const names = Object.keys(exchanges) as (keyof typeof exchanges)[]
 
 test.each(names)('%s', async (name) => {
-  const { request, asked, answered, told }: Exchange<ApiName> = exchanges[name]
+  const { request, asked, responded, told }: Exchange<ApiName> = exchanges[name]
   await connection.request('seed', 'work', { api: 'ApiVersions' }, { expiresAt: systemRuntime.monotonicNow() + 5_000 })
   broker.cluster.asked.length = 0
 
@@ -398,7 +398,7 @@ test.each(names)('%s', async (name) => {
     expiresAt: systemRuntime.monotonicNow() + 5_000,
   })
 
-  expect(response).toEqual(told ?? answered)
+  expect(response).toEqual(told ?? responded)
   expect(broker.cluster.asked.map((one) => one.request)).toEqual([{ ...request, ...asked }])
   expect(broker.cluster.asked.map(({ version }) => version)).toEqual([codecs[name].maxVersion])
 })

@@ -20,9 +20,9 @@ import {
   WireReader,
   WireWriter,
 } from '../../support/wire.js'
-import { answer, type Script, ScriptedServing } from './scripted-serving.js'
+import { respond, type Script, ScriptedServing } from './scripted-serving.js'
 
-const noFeatures = answer({ errorCode: 0, apis: [], features: new Map() })
+const noFeatures = respond({ errorCode: 0, apis: [], features: new Map() })
 const cleanUps: (() => unknown)[] = []
 const lines: string[] = []
 let broker: DevBroker<ScriptedServing>
@@ -139,7 +139,7 @@ describe('a connection is closed, and the reason told,', () => {
     script = ({ request: { api } }) =>
       api !== 'Produce'
         ? noFeatures
-        : answer({
+        : respond({
             topics: [
               {
                 topic: 't',
@@ -179,7 +179,7 @@ describe('a Produce', () => {
     script = ({ request: asked }) =>
       asked.api !== 'Produce'
         ? noFeatures
-        : answer({
+        : respond({
             topics: asked.topics.map(({ topic, partitions }) => ({
               topic,
               partitions: partitions.map(({ partition }) => ({
@@ -194,11 +194,11 @@ describe('a Produce', () => {
     const broken = Buffer.from(encodeBatch(oneRecord)).fill(0, 17, 21)
     const connection = await wire()
     const reader = await connection.request('Produce', 3, produceBody(-1, broken, encodeBatch(oneRecord), broken))
-    const answered = reader.array((topic) => {
+    const responded = reader.array((topic) => {
       topic.string()
       return topic.array((partition) => [partition.int32(), partition.int16(), partition.int64(), partition.int64()])
     })
-    expect(answered).toEqual([
+    expect(responded).toEqual([
       [
         [0, 2, -1n, -1n],
         [1, 0, 9n, -1n],
@@ -211,7 +211,7 @@ describe('a Produce', () => {
   })
 
   test('with acks 0 has no answer, and the next request has its own', async () => {
-    script = ({ request: { api } }) => (api === 'Produce' ? answer({ topics: [taken] }) : noFeatures)
+    script = ({ request: { api } }) => (api === 'Produce' ? respond({ topics: [taken] }) : noFeatures)
     const taken = {
       topic: 't',
       partitions: [{ partition: 0, errorCode: 0, baseOffset: 0n, errorMessage: null, recordErrors: [] }],
@@ -262,9 +262,9 @@ describe('requests of one connection', () => {
     const correlationIds = [11, 12, 13]
     socket.write(Buffer.concat(correlationIds.map((id) => request('ApiVersions', 0, nothing, id))))
     const splitter = new FrameSplitter()
-    const answered: number[] = []
+    const responded: number[] = []
     socket.on('data', (chunk) => {
-      for (const frame of splitter.push(chunk)) answered.push(frame.readInt32BE())
+      for (const frame of splitter.push(chunk)) responded.push(frame.readInt32BE())
     })
     for (let served = 1; served <= correlationIds.length; served += 1) {
       await broker.cluster.arrived(served)
@@ -273,7 +273,7 @@ describe('requests of one connection', () => {
       settle[served - 1]?.(noFeatures)
       await more
     }
-    expect(answered).toEqual(correlationIds)
+    expect(responded).toEqual(correlationIds)
   })
 
   test('do not wait for those of another', async () => {
@@ -298,16 +298,16 @@ describe('requests of one connection', () => {
     const splitter = new FrameSplitter()
     for (const sizes of [1, 7, bytes.length]) {
       const socket = await dial()
-      const answered: number[] = []
+      const responded: number[] = []
       const all = new Promise<void>((resolve) => {
         socket.on('data', (chunk) => {
-          for (const frame of splitter.push(chunk)) answered.push(frame.readInt32BE())
-          if (answered.length === 3) resolve()
+          for (const frame of splitter.push(chunk)) responded.push(frame.readInt32BE())
+          if (responded.length === 3) resolve()
         })
       })
       for (let at = 0; at < bytes.length; at += sizes) socket.write(bytes.subarray(at, at + sizes))
       await all
-      expect(answered).toEqual([1, 2, 3])
+      expect(responded).toEqual([1, 2, 3])
     }
   })
 })
@@ -322,7 +322,7 @@ describe('a client that does not read', () => {
       partitions: [],
     }))
     script = ({ request: { api } }) =>
-      api === 'Metadata' ? answer({ brokers: [], clusterId: null, controllerId: 1, topics }) : noFeatures
+      api === 'Metadata' ? respond({ brokers: [], clusterId: null, controllerId: 1, topics }) : noFeatures
     const slow = await dial()
     slow.pause()
     const wanted = 3
@@ -332,17 +332,17 @@ describe('a client that does not read', () => {
     const servedTo = broker.cluster.asked.filter(({ clientId }) => clientId === 'rude').length
     expect(servedTo).toBe(1)
 
-    const answered: number[] = []
+    const responded: number[] = []
     const splitter = new FrameSplitter()
     const all = new Promise<void>((resolve) => {
       slow.on('data', (chunk) => {
-        for (const frame of splitter.push(chunk)) answered.push(new WireReader(frame).int32())
-        if (answered.length === wanted) resolve()
+        for (const frame of splitter.push(chunk)) responded.push(new WireReader(frame).int32())
+        if (responded.length === wanted) resolve()
       })
     })
     slow.resume()
     await all
-    expect(answered).toEqual([1, 2, 3])
+    expect(responded).toEqual([1, 2, 3])
   })
 
   test('and goes away takes nothing with it', async () => {
@@ -353,7 +353,7 @@ describe('a client that does not read', () => {
     gone.write(request('Metadata', 1, anyMetadata))
     await broker.cluster.arrived(1)
     gone.resetAndDestroy()
-    settle[0]?.(answer({ brokers: [], clusterId: null, controllerId: 1, topics: [] }))
+    settle[0]?.(respond({ brokers: [], clusterId: null, controllerId: 1, topics: [] }))
     await expectServed()
     expect(lines.filter((line) => line.includes('closed'))).toEqual([])
   })

@@ -5,12 +5,12 @@ import { describe, expect, test } from 'vitest'
 import { isCoordinationError } from '../../../src/index.js'
 import { startDevBroker } from '../../../src/testing/index.js'
 import { WireConnection, WireWriter } from '../../support/wire.js'
-import { answer, ScriptedServing } from './scripted-serving.js'
+import { respond, ScriptedServing } from './scripted-serving.js'
 
 const nothing = Buffer.alloc(0)
 /** Below the ports of the brokers of `test/kafka/wire`, and so of those that machines give to clients: nobody has it by chance. */
 const quietPort = 10_000 + 2 * (process.pid % 2_000)
-const apiVersions = answer({ errorCode: 0, apis: [], features: new Map() })
+const apiVersions = respond({ errorCode: 0, apis: [], features: new Map() })
 
 /** Options as a caller without types may give them. */
 async function refusalOf(options: object): Promise<string> {
@@ -63,7 +63,7 @@ describe('startDevBroker', () => {
 
   test('tells clients where its brokers listen, whatever the cluster says of itself', async () => {
     const cluster: ScriptedServing = new ScriptedServing(
-      () => answer({ brokers: cluster.nodes, clusterId: null, controllerId: 1, topics: [] }),
+      () => respond({ brokers: cluster.nodes, clusterId: null, controllerId: 1, topics: [] }),
       2,
     )
     await using broker = await startDevBroker({ cluster })

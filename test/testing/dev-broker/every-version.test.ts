@@ -6,17 +6,17 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { servedApis } from '../../../src/testing/dev-broker/served-apis.js'
 import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
 import { apiKeys, WireConnection } from '../../support/wire.js'
-import { answer, ScriptedServing } from './scripted-serving.js'
+import { respond, ScriptedServing } from './scripted-serving.js'
 import { cases } from './version-cases.js'
 import { BodyReader, BodyWriter } from './versioned-wire.js'
 
-const answers: Readonly<Record<string, object>> = Object.assign({}, ...cases.map((one) => one.answers))
+const responses: Readonly<Record<string, object>> = Object.assign({}, ...cases.map((one) => one.answers))
 
 let broker: DevBroker<ScriptedServing>
 let connection: WireConnection
 
 beforeAll(async () => {
-  const cluster = new ScriptedServing(({ request }) => answer(answers[request.api] ?? {}))
+  const cluster = new ScriptedServing(({ request }) => respond(responses[request.api] ?? {}))
   broker = await startDevBroker({ cluster })
   connection = await WireConnection.open(broker.bootstrap[0] ?? '')
 })

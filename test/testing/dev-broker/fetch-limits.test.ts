@@ -5,7 +5,7 @@ import { encodeStored } from '../../../src/testing/dev-broker/stored-batch.js'
 import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
 import type { StoredBatch } from '../../../src/testing/memory/served.js'
 import { WireConnection, WireWriter } from '../../support/wire.js'
-import { answer, ScriptedServing } from './scripted-serving.js'
+import { respond, ScriptedServing } from './scripted-serving.js'
 
 /** Every partition has four of them. */
 const batches: readonly StoredBatch[] = [0n, 1n, 2n, 3n].map((offset) => ({
@@ -28,9 +28,9 @@ let broker: DevBroker<ScriptedServing>
 
 beforeAll(async () => {
   const cluster = new ScriptedServing(({ request }) => {
-    if (request.api !== 'Fetch') return answer({ errorCode: 0, apis: [], features: new Map() })
+    if (request.api !== 'Fetch') return respond({ errorCode: 0, apis: [], features: new Map() })
     const position = { highWatermark: 4n, lastStableOffset: 4n, logStartOffset: 0n }
-    return answer({
+    return respond({
       errorCode: 0,
       topics: request.topics.map(({ topic, partitions }) => ({
         topic,

@@ -77,6 +77,6 @@ export class ScriptedServing implements ServingCluster {
 }
 
 /** The outcome of an answer. The script's author vouches that it is one of the API's. */
-export function answer(response: object): ServedOutcome {
-  return { kind: 'answer', response: response as Extract<ServedOutcome, { kind: 'answer' }>['response'] }
+export function respond(response: object): ServedOutcome {
+  return { kind: 'response', response: response as Extract<ServedOutcome, { kind: 'answer' }>['response'] }
 }

@@ -72,18 +72,18 @@ test('a broker that is paused answers nothing until it is resumed, and is missed
   cluster.createTopic(topic)
   const leader = await clock.settle(client.leader(topic))
   cluster.pauseBroker(1)
-  let answer: unknown
+  let response: unknown
   const asked = ask(client, leader).then((said) => {
-    answer = said
+    response = said
   })
   await clock.advance(sessionMs - 1)
-  expect(answer).toBeUndefined()
+  expect(response).toBeUndefined()
   expect(cluster.position(topic, 0)).toMatchObject({ leaderId: 1 })
   await clock.advance(1)
   expect(cluster.position(topic, 0)).toMatchObject({ leaderId: 2 })
   cluster.resumeBroker(1)
   await clock.settle(asked)
-  expect(answer).toBe(0)
+  expect(response).toBe(0)
   expect(cluster.isAlive(1)).toBe(true)
 })
 

@@ -9,17 +9,17 @@ const slow = { brokers: 3, timings: { replicationMs: () => replicationMs } } as 
 test('a batch is acknowledged and shown once it is replicated', async () => {
   const { clock, cluster, client } = modelOf(slow)
   cluster.createTopic(topic)
-  let isAnswered = false
-  const produced = client.produce(topic, ['one']).then((answer) => {
-    isAnswered = true
-    return answer
+  let hasResponse = false
+  const produced = client.produce(topic, ['one']).then((response) => {
+    hasResponse = true
+    return response
   })
   await clock.advance(replicationMs - 1)
-  expect(isAnswered).toBe(false)
+  expect(hasResponse).toBe(false)
   expect(cluster.position(topic, 0)).toMatchObject({ endOffset: 1n, highWatermark: 0n, lastStableOffset: 0n })
   expect(await clock.settle(client.fetch(topic, 0n))).toMatchObject({ errorCode: 0, batches: [] })
   await clock.advance(1)
-  expect(isAnswered).toBe(true)
+  expect(hasResponse).toBe(true)
   expect(await produced).toMatchObject({ errorCode: 0, baseOffset: 0n })
   expect(cluster.position(topic, 0)).toMatchObject({ highWatermark: 1n, lastStableOffset: 1n })
 })

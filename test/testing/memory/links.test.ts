@@ -87,19 +87,19 @@ test('a link of one client is nothing to another', async () => {
   const other = cluster.link().connectCluster(clock)
   link.cut()
   expect(await clock.settle(ask(node))).toEqual(['unreachable', false])
-  const answer = await clock.settle(other.request(node, 'work', { api: 'ApiVersions' }, within(1_000)))
-  expect(answer.errorCode).toBe(0)
+  const response = await clock.settle(other.request(node, 'work', { api: 'ApiVersions' }, within(1_000)))
+  expect(response.errorCode).toBe(0)
 })
 
 test('a timeout resets its channel first, and other channels go on', async () => {
   const { clock, cluster, node, within, ask, produce } = start()
   cluster.pauseBroker(1)
-  const unanswered = produce(within(100))
+  const withoutResponse = produce(within(100))
   const beside = ask(node, 'mint')
   await clock.advance(50)
   const behind = ask(node, 'work', within(100))
   await clock.advance(50)
-  expect(await unanswered).toEqual(['timeout', true])
+  expect(await withoutResponse).toEqual(['timeout', true])
   // It was written behind the one without an answer, so it goes with the connection.
   expect(await behind).toEqual(['closed', true])
   cluster.resumeBroker(1)

@@ -18,9 +18,9 @@ function slowReader(topic: string, meanwhile: () => Promise<void>): Coordination
     async <A extends ApiName>({ request }: Sent<A>, pass: () => Promise<ApiResponse<A>>) => {
       if (request.api !== 'Fetch' || (request as Sent<'Fetch'>['request']).topic !== topic) return await pass()
       await meanwhile()
-      const answer = await pass()
-      const { partitions } = answer as ApiResponse<'Fetch'>
-      return { ...answer, partitions: partitions.map((one) => ({ ...one, batches: one.batches.slice(0, 1) })) }
+      const response = await pass()
+      const { partitions } = response as ApiResponse<'Fetch'>
+      return { ...response, partitions: partitions.map((one) => ({ ...one, batches: one.batches.slice(0, 1) })) }
     },
   )
   return newClient({ kafka, memberId: 'reader' })

@@ -112,23 +112,23 @@ class FickleBroker {
     if (this.#errs(5)) {
       const isOutOfRange = this.#chance() % 2 === 0
       this.counts[isOutOfRange ? 'rereads' : 'errors']++
-      return this.#answer(isOutOfRange ? 1 : 6, [])
+      return this.#respond(isOutOfRange ? 1 : 6, [])
     }
     // Whoever never gets on must not stop time.
     this.#fetches++
     if (this.end <= from || this.#fetches > maxFetches) await this.#grown(request.maxWaitMs)
     if (this.#chance() % 5 === 0) {
       this.counts.empty++
-      return this.#answer(0, [])
+      return this.#respond(0, [])
     }
     // Sometimes beginning with batches that were read before, never with a gap.
     const first = this.#log.findIndex(({ lastOffset }) => lastOffset >= from)
-    if (first === -1) return this.#answer(0, [])
+    if (first === -1) return this.#respond(0, [])
     const back = this.#chance() % 4 === 0 ? Math.min(first, 2) : 0
-    return this.#answer(0, this.#log.slice(first - back, first + 1 + (this.#chance() % 4)))
+    return this.#respond(0, this.#log.slice(first - back, first + 1 + (this.#chance() % 4)))
   }
 
-  #answer(errorCode: number, batches: readonly FetchedBatch[]): ApiResponse<'Fetch'> {
+  #respond(errorCode: number, batches: readonly FetchedBatch[]): ApiResponse<'Fetch'> {
     const highWatermark = BigInt(this.#chance() % (Number(this.end) + 1))
     return { errorCode: 0, partitions: [{ partition: 0, errorCode, highWatermark, logStartOffset: 0n, batches }] }
   }

@@ -17,7 +17,7 @@ const topic = 'states'
 const longPollMs = 5_000
 const longestSilenceMs = 900_000
 
-type FetchAnswer = ApiResponse<'Fetch'>['partitions'][number]
+type FetchResponse = ApiResponse<'Fetch'>['partitions'][number]
 
 function batch(at: bigint, count = 1, values: Partial<FetchedBatch> = {}): FetchedBatch {
   return {
@@ -40,7 +40,7 @@ function batch(at: bigint, count = 1, values: Partial<FetchedBatch> = {}): Fetch
   }
 }
 
-function fetched(partition: number, batches: readonly FetchedBatch[], errorCode = 0): FetchAnswer {
+function fetched(partition: number, batches: readonly FetchedBatch[], errorCode = 0): FetchResponse {
   return { partition, errorCode, highWatermark: 0n, logStartOffset: 0n, batches }
 }
 
@@ -425,9 +425,9 @@ describe('reading to an end', () => {
   test('sends its own ListOffsets if the first read has sent one already, and waits for the first read too', async () => {
     const { broker, connection, tailer, runtime } = begin()
     broker.append(0, batch(0n))
-    let answerFirst: () => void = () => undefined
+    let respondToFirst: () => void = () => undefined
     const first = new Promise<void>((resolve) => {
-      answerFirst = resolve
+      respondToFirst = resolve
     })
     connection.next('ListOffsets', offset(0n), async ({ request }) => {
       await first
@@ -437,7 +437,7 @@ describe('reading to an end', () => {
     await runtime.advance(10)
     connection.next('ListOffsets', offset(1n))
     const read = watched(tailer.readToEnd(0, { expiresAt: runtime.monotonicNow() + 3_000 }))
-    answerFirst()
+    respondToFirst()
     await runtime.advance(50)
     expect(connection.of('ListOffsets')).toHaveLength(3)
     expect(read.now().state).toBe('pending')
@@ -641,17 +641,17 @@ describe('reading again from earliest', () => {
     const cluster = begin()
     const { broker, connection, tailer, runtime } = cluster
     broker.append(0, batch(0n, 5))
-    expect(tailer.lastAnswerAt(0)).toBeUndefined()
+    expect(tailer.lastResponseAt(0)).toBeUndefined()
     tailer.tail(0, log().reader)
-    expect(tailer.lastAnswerAt(0)).toBeUndefined()
+    expect(tailer.lastResponseAt(0)).toBeUndefined()
     await runtime.advance(10)
-    const heardAt = tailer.lastAnswerAt(0) ?? Number.NaN
+    const heardAt = tailer.lastResponseAt(0) ?? Number.NaN
     expect(heardAt).toBeLessThanOrEqual(runtime.monotonicNow())
     connection.next('Fetch', { errorCode: 0, partitions: [fetched(0, [], 1)] })
     connection.always('ListOffsets', 'silent')
     await runtime.advance(longPollMs + 500)
     expect(polledFrom(cluster), 'it was asked again').toBe(5n)
-    expect(tailer.lastAnswerAt(0)).toBe(heardAt + longPollMs)
+    expect(tailer.lastResponseAt(0)).toBe(heardAt + longPollMs)
   })
 
   test('keeps `readToEnd` pending until the reader has caught up', async () => {
@@ -934,12 +934,12 @@ describe('a change to the topic being read', () => {
       log: [batch(0n, 9)],
       end: 1,
     },
-  ])('is detected by $what', async ({ answer, log: shorter, end }) => {
+  ])('is detected by $what', async ({ answer: response, log: shorter, end }) => {
     const cluster = await tailing()
     const { broker, connection, tailer, runtime, logs } = cluster
     connection.next('Fetch', () => {
       broker.logs.set(0, shorter)
-      return { errorCode: 0, partitions: [answer] }
+      return { errorCode: 0, partitions: [response] }
     })
     await runtime.advance(longPollMs + 1_000)
     const [own, other] = logs

@@ -11,7 +11,7 @@ import { rowsOf } from './trials.js'
 const delayMs = 20
 
 /** With `delayAnswer` the delays of answers on one connection would add up. On a network they overlap. */
-function releaseLater({ answered, release }: ProxiedRequest): true {
+function releaseLater({ responded: answered, release }: ProxiedRequest): true {
   void answered.then(() => delay(delayMs)).then(release, release)
   return true
 }

@@ -193,7 +193,7 @@ export class StateStore {
 
   /** The partition's index, unless its last Fetch has failed. A write to such a partition would probably wait. */
   reachableIndexOf(partition: number): StateIndex | undefined {
-    const isFailing = (this.#tailer.lastErrorAt(partition) ?? -1) > (this.lastAnswerAt(partition) ?? -1)
+    const isFailing = (this.#tailer.lastErrorAt(partition) ?? -1) > (this.lastResponseAt(partition) ?? -1)
     return this.#isUsable && !isFailing ? this.#indexes.get(partition) : undefined
   }
 
@@ -210,8 +210,8 @@ export class StateStore {
   }
 
   /** When a Fetch of the partition last succeeded, in monotonic ms. */
-  lastAnswerAt(partition: number): number | undefined {
-    return this.#tailer.lastAnswerAt(partition)
+  lastResponseAt(partition: number): number | undefined {
+    return this.#tailer.lastResponseAt(partition)
   }
 
   /** Begins to index these partitions in their order, and drops all others. */

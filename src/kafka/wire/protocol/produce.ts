@@ -27,15 +27,15 @@ export const produce: ApiCodec<'Produce'> = {
   decodeResponse: (reader, version) => {
     const topics = reader.array((topicReader) => {
       const topic = topicReader.string()
-      const partitions = topicReader.array((answer) => {
-        const partition = answer.int32()
-        const errorCode = answer.int16()
-        const baseOffset = answer.int64()
+      const partitions = topicReader.array((response) => {
+        const partition = response.int32()
+        const errorCode = response.int16()
+        const baseOffset = response.int64()
         const logAppendTimeAndLogStartOffset = 16
-        answer.skip(logAppendTimeAndLogStartOffset)
-        const recordErrors = version >= 8 ? answer.array(readRecordError) : []
-        const errorMessage = version >= 8 ? answer.nullableString() : null
-        answer.end()
+        response.skip(logAppendTimeAndLogStartOffset)
+        const recordErrors = version >= 8 ? response.array(readRecordError) : []
+        const errorMessage = version >= 8 ? response.nullableString() : null
+        response.end()
         return { partition, errorCode, baseOffset, errorMessage, recordErrors }
       })
       topicReader.end()

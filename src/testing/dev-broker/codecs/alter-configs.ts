@@ -17,13 +17,13 @@ export interface AlterConfigsQuestion {
   readonly validateOnly: boolean
 }
 
-export interface AlterConfigsAnswer extends ServedResponse<'AlterConfigs'> {
+export interface AlterConfigsResponse extends ServedResponse<'AlterConfigs'> {
   readonly resource: AlteredResource
 }
 
 const topicResource = 2
 
-export const alterConfigs: ServerCodec<AlterConfigsQuestion, readonly AlterConfigsAnswer[]> = {
+export const alterConfigs: ServerCodec<AlterConfigsQuestion, readonly AlterConfigsResponse[]> = {
   name: 'AlterConfigs',
   apiKey: 33,
   minVersion: 0,
@@ -46,8 +46,8 @@ export const alterConfigs: ServerCodec<AlterConfigsQuestion, readonly AlterConfi
   },
   serve: ({ resources, validateOnly }, { ask }) =>
     inTurn(resources, async (resource) => ({ resource, ...(await alter(resource, validateOnly, ask)) })),
-  encodeResponse: (fields, answers) => {
-    fields.int32(noThrottle).array(answers, (writer, { resource: { type, name }, errorCode, errorMessage }) => {
+  encodeResponse: (fields, responses) => {
+    fields.int32(noThrottle).array(responses, (writer, { resource: { type, name }, errorCode, errorMessage }) => {
       writer.int16(errorCode).string(errorMessage).int8(type).string(name).end()
     })
   },

@@ -11,13 +11,13 @@ const finalizedFeaturesTag = 2
 const finalizedFeaturesEpoch = 0n
 const lowestLevel = 0
 
-export interface ApiVersionsAnswer {
+export interface ApiVersionsResponse {
   readonly errorCode: number
   readonly features: ReadonlyMap<string, number>
 }
 
 /** `ranges` is a function because the list contains this codec itself. */
-export function apiVersions(ranges: () => readonly Range[]): ServerCodec<null, ApiVersionsAnswer> {
+export function apiVersions(ranges: () => readonly Range[]): ServerCodec<null, ApiVersionsResponse> {
   return {
     name: 'ApiVersions',
     apiKey: 18,

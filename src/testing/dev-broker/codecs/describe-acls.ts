@@ -8,7 +8,7 @@ export interface AclFilter {
   readonly resourceName: string | null
 }
 
-export interface AclAnswer {
+export interface AclResponse {
   readonly resourceName: string
   readonly errorCode: number
   readonly errorMessage: string | null
@@ -21,7 +21,7 @@ const allow = 3
 const deny = 2
 const anyHost = '*'
 
-export const describeAcls: ServerCodec<AclFilter, AclAnswer> = {
+export const describeAcls: ServerCodec<AclFilter, AclResponse> = {
   name: 'DescribeAcls',
   apiKey: 29,
   minVersion: 1,

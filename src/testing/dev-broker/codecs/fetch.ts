@@ -23,7 +23,7 @@ interface EncodedPartition extends Omit<FetchedPartition, 'batches'> {
   readonly records: readonly Uint8Array[]
 }
 
-export interface FetchAnswer {
+export interface FetchResponse {
   readonly isolation: AskedFetch['isolation']
   readonly errorCode: number
   readonly topics: readonly { readonly topic: string; readonly partitions: readonly EncodedPartition[] }[]
@@ -34,7 +34,7 @@ const noLeaderEpoch = -1
 const noPreferredReplica = -1
 const divergingEpochTag = 0
 
-export const fetch: ServerCodec<FetchQuestion, FetchAnswer> = {
+export const fetch: ServerCodec<FetchQuestion, FetchResponse> = {
   name: 'Fetch',
   apiKey: 1,
   minVersion: 4,
@@ -113,7 +113,7 @@ function encodedWithin(
   topics: ServedResponse<'Fetch'>['topics'],
   maxBytes: number,
   limits: ReadonlyMap<string, number>,
-): FetchAnswer['topics'] {
+): FetchResponse['topics'] {
   let left = maxBytes
   let isFirst = true
   return topics.map(({ topic, partitions }) => ({

@@ -3,7 +3,7 @@
  * once.
  */
 import type { Node } from '../../../kafka/requests/api-table.js'
-import { NoAnswer, noThrottle, type ServerCodec } from '../server-codec.js'
+import { NoResponse, noThrottle, type ServerCodec } from '../server-codec.js'
 
 type KeyType = 'group' | 'transaction'
 
@@ -69,7 +69,7 @@ export const findCoordinator: ServerCodec<CoordinatorQuestion, readonly Coordina
 function keyTypeOf(number: number): KeyType {
   if (number === group) return 'group'
   if (number === transaction) return 'transaction'
-  throw new NoAnswer(
+  throw new NoResponse(
     'close',
     `FindCoordinator of the key type ${number} is not served, only 0 (group) and 1 (transaction)`,
   )

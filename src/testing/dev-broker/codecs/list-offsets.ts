@@ -1,6 +1,6 @@
 /** ListOffsets 1 to 8: the first offset of a partition, its end, or the first one at or after a timestamp. */
 import type { ServedRequest } from '../../memory/served.js'
-import { NoAnswer, noThrottle, type RelayedCodec } from '../server-codec.js'
+import { NoResponse, noThrottle, type RelayedCodec } from '../server-codec.js'
 import { readTopics, writeTopics } from './shared-fields.js'
 
 type Position = ServedRequest<'ListOffsets'>['topics'][number]['partitions'][number]['at']
@@ -30,9 +30,13 @@ export const listOffsets: RelayedCodec<'ListOffsets'> = {
   },
   encodeResponse: (fields, { topics }, version) => {
     if (version >= 2) fields.int32(noThrottle)
-    writeTopics(fields, topics, (partitionFields, answer) => {
-      partitionFields.int32(answer.partition).int16(answer.errorCode).int64(answer.timestamp).int64(answer.offset)
-      if (version >= 4) partitionFields.int32(answer.leaderEpoch)
+    writeTopics(fields, topics, (partitionFields, response) => {
+      partitionFields
+        .int32(response.partition)
+        .int16(response.errorCode)
+        .int64(response.timestamp)
+        .int64(response.offset)
+      if (version >= 4) partitionFields.int32(response.leaderEpoch)
       partitionFields.end()
     })
   },
@@ -42,5 +46,8 @@ function positionOf(timestamp: bigint, version: number): Position {
   if (timestamp === latest) return 'latest'
   if (timestamp === earliest || (timestamp === earliestLocal && version >= 8)) return 'earliest'
   if (timestamp >= 0n) return timestamp
-  throw new NoAnswer('close', `ListOffsets at ${timestamp} is not served, only at -1 (end), -2 (begin) and timestamps`)
+  throw new NoResponse(
+    'close',
+    `ListOffsets at ${timestamp} is not served, only at -1 (end), -2 (begin) and timestamps`,
+  )
 }

@@ -2,7 +2,7 @@
 import type { MetadataPartition } from '../../../kafka/requests/api-table.js'
 import type { FieldWriter } from '../../../kafka/wire/bytes/fields.js'
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import { NoAnswer, noThrottle, type ServerCodec } from '../server-codec.js'
+import { NoResponse, noThrottle, type ServerCodec } from '../server-codec.js'
 
 const internalTopics: ReadonlySet<string> = new Set(['__consumer_offsets', '__transaction_state'])
 const noTopicId = ''
@@ -30,7 +30,8 @@ export const metadata: ServerCodec<ServedRequest<'Metadata'>, ServedResponse<'Me
     return {
       ...request,
       topics: topics.map((topic) => {
-        if (topic === null) throw new NoAnswer('close', 'Metadata of a topic by its id is not served, only by its name')
+        if (topic === null)
+          throw new NoResponse('close', 'Metadata of a topic by its id is not served, only by its name')
         return topic
       }),
     }

@@ -8,7 +8,7 @@
 import { code } from '../../memory/codes.js'
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
 import { decodeProduced } from '../produced-batch.js'
-import { NoAnswer, noThrottle, type ServerCodec } from '../server-codec.js'
+import { NoResponse, noThrottle, type ServerCodec } from '../server-codec.js'
 import { readTopics, writeTopics } from './shared-fields.js'
 
 export interface ProduceQuestion {
@@ -21,8 +21,8 @@ export interface ProduceQuestion {
   }[]
 }
 
-type AnswerOfTopic = ServedResponse<'Produce'>['topics'][number]
-type AnswerOfPartition = AnswerOfTopic['partitions'][number]
+type ResponseOfTopic = ServedResponse<'Produce'>['topics'][number]
+type ResponseOfPartition = ResponseOfTopic['partitions'][number]
 type AskedTopic = ServedRequest<'Produce'>['topics'][number]
 
 const noAppendTime = -1n
@@ -49,7 +49,7 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
   async serve(question, { ask }) {
     const { acks } = question
     if (acks !== -1 && acks !== 0 && acks !== 1) {
-      return answered(question, () => refused(code.invalidRequiredAcks, `acks is ${acks}, and must be -1, 0 or 1`))
+      return responded(question, () => refused(code.invalidRequiredAcks, `acks is ${acks}, and must be -1, 0 or 1`))
     }
     const refusals = new Map<string, ProduceRefusal>()
     const topics: AskedTopic[] = []
@@ -66,29 +66,29 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
     const { transactionalId, timeoutMs } = question
     const response =
       topics.length === 0 ? { topics: [] } : await ask({ api: 'Produce', transactionalId, acks, timeoutMs, topics })
-    const accepted = new Map<string, AnswerOfPartition>()
+    const accepted = new Map<string, ResponseOfPartition>()
     for (const { topic, partitions } of response.topics) {
       for (const partition of partitions) accepted.set(placeOf(topic, partition.partition), partition)
     }
-    const answer = answered(question, (place) => {
+    const reply = responded(question, (place) => {
       const found = refusals.get(place) ?? accepted.get(place)
       if (found === undefined) throw new Error(`the cluster left ${place} out of its answer`)
       return found
     })
-    if (acks !== 0) return answer
-    const failed = answer.topics.flatMap(({ partitions }) => partitions).find(({ errorCode }) => errorCode !== 0)
-    if (failed === undefined) throw new NoAnswer('silence')
-    throw new NoAnswer('close', `a Produce with acks 0 was refused with code ${failed.errorCode}`)
+    if (acks !== 0) return reply
+    const failed = reply.topics.flatMap(({ partitions }) => partitions).find(({ errorCode }) => errorCode !== 0)
+    if (failed === undefined) throw new NoResponse('silence')
+    throw new NoResponse('close', `a Produce with acks 0 was refused with code ${failed.errorCode}`)
   },
   encodeResponse: (fields, { topics }, version) => {
-    writeTopics(fields, topics, (partitionFields, answer) => {
-      partitionFields.int32(answer.partition).int16(answer.errorCode).int64(answer.baseOffset).int64(noAppendTime)
+    writeTopics(fields, topics, (partitionFields, response) => {
+      partitionFields.int32(response.partition).int16(response.errorCode).int64(response.baseOffset).int64(noAppendTime)
       if (version >= 5) partitionFields.int64(noOffset) // Where the log begins.
       if (version >= 8) {
-        partitionFields.array(answer.recordErrors, (recordFields, { batchIndex, message }) => {
+        partitionFields.array(response.recordErrors, (recordFields, { batchIndex, message }) => {
           recordFields.int32(batchIndex).string(message).end()
         })
-        partitionFields.string(answer.errorMessage)
+        partitionFields.string(response.errorMessage)
       }
       partitionFields.end()
     })
@@ -96,21 +96,21 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
   },
 }
 
-type ProduceRefusal = Omit<AnswerOfPartition, 'partition'>
+type ProduceRefusal = Omit<ResponseOfPartition, 'partition'>
 
 function refused(errorCode: number, errorMessage: string): ProduceRefusal {
   return { errorCode, errorMessage, baseOffset: noOffset, recordErrors: [] }
 }
 
 /** Every partition that was asked for, in the order of the question. */
-function answered(
+function responded(
   { topics }: ProduceQuestion,
-  answer: (place: string) => ProduceRefusal,
-): { readonly topics: AnswerOfTopic[] } {
+  respond: (place: string) => ProduceRefusal,
+): { readonly topics: ResponseOfTopic[] } {
   return {
     topics: topics.map(({ topic, partitions }) => ({
       topic,
-      partitions: partitions.map(({ partition }) => ({ ...answer(placeOf(topic, partition)), partition })),
+      partitions: partitions.map(({ partition }) => ({ ...respond(placeOf(topic, partition)), partition })),
     })),
   }
 }

@@ -47,11 +47,11 @@ export async function killInWrite(
     }))
     const { pod, produce } = await withSignal(Promise.race(hits), signal)
     lift(produce)
-    await withSignal(produce.answered, signal)
+    await withSignal(produce.responded, signal)
     if (point === 'after EndTxn') {
       const ending = holdAnswer(pod, 'EndTxn', transactionalIdOf(produce))
       produce.release()
-      await withSignal((await withSignal(ending, signal)).answered, signal)
+      await withSignal((await withSignal(ending, signal)).responded, signal)
     }
     await pod.end('SIGKILL')
     killed(pod)

@@ -100,8 +100,8 @@ export const ageCases: readonly ContractCase[] = [
         async () => {
           const sentAt = now(client)
           const longerThanMs = sentAt - youngAt + 250
-          const answer = await client.send(node, { api: 'ListTransactions', states: [], producerIds, longerThanMs })
-          return { ...answer, tookMs: now(client) - sentAt }
+          const response = await client.send(node, { api: 'ListTransactions', states: [], producerIds, longerThanMs })
+          return { ...response, tookMs: now(client) - sentAt }
         },
         ({ tookMs }) => tookMs <= 250,
         'a prompt response',
@@ -176,7 +176,7 @@ async function isListed(
   const request = { api: 'ListTransactions', states: [], producerIds: [producerId], longerThanMs } as const
   const { errorCode, transactions } = await client.settled(
     async () => client.send(node ?? (await client.coordinator(id)), request),
-    (answer) => answer.errorCode,
+    (response) => response.errorCode,
   )
   expect(errorCode).toBe(0)
   return transactions.some(({ transactionalId }) => transactionalId === id)

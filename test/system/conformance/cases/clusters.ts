@@ -22,12 +22,12 @@ export const clusterCases: readonly ContractCase[] = [
       const { brokers: count } = client.target.facts
       const topic = await client.topic({}, { partitions: 2 })
       const missing = freshName('missing')
-      const answer = await client.send('seed', { api: 'Metadata', topics: [topic, missing] })
-      expect(answer.brokers.map(({ id }) => id).toSorted()).toEqual(
+      const response = await client.send('seed', { api: 'Metadata', topics: [topic, missing] })
+      expect(response.brokers.map(({ id }) => id).toSorted()).toEqual(
         Array.from({ length: count }, (_, index) => index + 1),
       )
-      expect(answer.clusterId).not.toBeNull()
-      const found = answer.topics.find((one) => one.topic === topic)
+      expect(response.clusterId).not.toBeNull()
+      const found = response.topics.find((one) => one.topic === topic)
       expect(found).toMatchObject({ errorCode: 0 })
       expect(found?.topicId).toMatch(/^[0-9a-f]{32}$/)
       for (const partition of found?.partitions ?? []) {
@@ -37,7 +37,7 @@ export const clusterCases: readonly ContractCase[] = [
         expect(partition.inSyncReplicas.toSorted()).toEqual(partition.replicas.toSorted())
       }
       expect(found?.partitions).toHaveLength(2)
-      expect(answer.topics.find((one) => one.topic === missing)).toMatchObject({ errorCode: 3, partitions: [] })
+      expect(response.topics.find((one) => one.topic === missing)).toMatchObject({ errorCode: 3, partitions: [] })
       for (const name of ['not a name', '']) {
         const { topics } = await client.send('seed', { api: 'Metadata', topics: [name] })
         expect(only(topics)).toMatchObject({ errorCode: 17, partitions: [] })
@@ -189,8 +189,8 @@ export const clusterCases: readonly ContractCase[] = [
     name: 'has no access rules where there is no authorizer: 54',
     body: async (client) => {
       const topic = await client.topic()
-      const answer = await client.send(await client.controller(), { api: 'DescribeAcls', topic })
-      expect(answer).toMatchObject({ errorCode: 54, bindings: [] })
+      const response = await client.send(await client.controller(), { api: 'DescribeAcls', topic })
+      expect(response).toMatchObject({ errorCode: 54, bindings: [] })
     },
   },
   {

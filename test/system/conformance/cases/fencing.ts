@@ -21,8 +21,8 @@ async function codesOf(client: ContractClient, { id, pair, topic }: Standing): P
   const endOf = async (committed: boolean, version: number): Promise<number> =>
     (await other.ask(node, { api: 'EndTxn', ...identity, committed }, version)).errorCode
   const addOf = async (version: number): Promise<number> => {
-    const answer = await other.ask(node, { api: 'AddPartitionsToTxn', ...identity, topics }, version)
-    return only(only(answer.topics).partitions).errorCode
+    const response = await other.ask(node, { api: 'AddPartitionsToTxn', ...identity, topics }, version)
+    return only(only(response.topics).partitions).errorCode
   }
   const batch = {
     ...pair,
@@ -216,8 +216,8 @@ export const fencingCases: readonly ContractCase[] = [
       const pair = await client.minted(id)
       const request = { api: 'EndTxn', transactionalId: id, ...pair, committed: true } as const
       await client.begin(id, pair, topic)
-      const answer = await client.target.other.ask(await client.coordinator(id), request, 5)
-      expect(answer).toEqual({ errorCode: 35, ...noPair })
+      const response = await client.target.other.ask(await client.coordinator(id), request, 5)
+      expect(response).toEqual({ errorCode: 35, ...noPair })
       expect(await client.describe(id)).toMatchObject({ state: 'Ongoing', ...pair })
       expect(await client.log(topic)).toEqual([])
     },
@@ -231,10 +231,10 @@ export const fencingCases: readonly ContractCase[] = [
       expect(await client.mint(id)).toMatchObject({ errorCode: 51 })
       await client.finished(id)
       const { facts } = client.target
-      const answer = await client.mint(id, pair)
-      if (facts.transactionVersion === 0) expect(answer).toMatchObject({ errorCode: 90 })
-      else if (isDoubleFence(facts)) expect(answer).toMatchObject({ errorCode: 90 })
-      else expect(answer).toEqual({ errorCode: 0, ...later(pair) })
+      const response = await client.mint(id, pair)
+      if (facts.transactionVersion === 0) expect(response).toMatchObject({ errorCode: 90 })
+      else if (isDoubleFence(facts)) expect(response).toMatchObject({ errorCode: 90 })
+      else expect(response).toEqual({ errorCode: 0, ...later(pair) })
     },
   },
 ]

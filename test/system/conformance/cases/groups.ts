@@ -105,8 +105,8 @@ class GroupMember {
 
   async commit(topic: string, offset: bigint): Promise<number | undefined> {
     const topics = [{ topic, partitions: [{ partition: 0, offset, metadata: 'noted' }] }]
-    const answer = await this.#client.ask(this.#node, { api: 'OffsetCommit', ...this.#named, topics }, 6)
-    return answer.topics[0]?.partitions[0]?.errorCode
+    const response = await this.#client.ask(this.#node, { api: 'OffsetCommit', ...this.#named, topics }, 6)
+    return response.topics[0]?.partitions[0]?.errorCode
   }
 
   async describe(): Promise<ServedResponse<'DescribeGroups'>> {
@@ -155,7 +155,7 @@ export const groupCases: readonly ContractCase[] = [
       const node = await client.coordinator(groupId, 'group')
       const { errorCode, members } = await client.settled(
         () => client.send(node, { api: 'ConsumerGroupDescribe', groupId }),
-        (answer) => answer.errorCode,
+        (response) => response.errorCode,
       )
       expect(dispositionOf('ConsumerGroupDescribe', errorCode)).toBe('absent')
       expect(members).toEqual([])
@@ -438,8 +438,8 @@ export const groupCases: readonly ContractCase[] = [
       const commit = async (named: { readonly generationId?: number; readonly memberId?: string }) => {
         const topics = [{ topic, partitions: [{ partition: 0, offset: 3n, metadata: null }] }]
         const request = { api: 'TxnOffsetCommit', transactionalId: id, groupId, ...pair, ...named, topics } as const
-        const answer = await client.target.other.ask(node, request, 3)
-        return answer.topics[0]?.partitions[0]?.errorCode
+        const response = await client.target.other.ask(node, request, 3)
+        return response.topics[0]?.partitions[0]?.errorCode
       }
       expect(await client.addOffsets(id, pair, groupId)).toBe(0)
       expect(await commit({ generationId: 0, memberId })).toBe(22)

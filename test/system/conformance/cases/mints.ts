@@ -46,8 +46,8 @@ export const mintCases: readonly ContractCase[] = [
       for (const expected of wrong) {
         expect(await client.mint(id, expected)).toEqual({ errorCode: 90, ...noPair })
         const request = { api: 'InitProducerId', transactionalId: id, transactionTimeoutMs: 60_000 } as const
-        const answer = await client.target.other.ask(await client.coordinator(id), { ...request, ...expected }, 3)
-        expect(answer).toEqual({ errorCode: 47, ...noPair })
+        const response = await client.target.other.ask(await client.coordinator(id), { ...request, ...expected }, 3)
+        expect(response).toEqual({ errorCode: 47, ...noPair })
       }
       expect(await client.minted(id)).toEqual(later(first, 3))
     },
@@ -106,8 +106,8 @@ export const mintCases: readonly ContractCase[] = [
       const id = freshName('id')
       const first = await client.minted(id)
       const request = { api: 'InitProducerId', transactionalId: id, transactionTimeoutMs: 60_000, ...noPair } as const
-      const answer = await client.target.other.ask(await client.coordinator(id), request, 1)
-      expect(answer).toEqual({ errorCode: 0, ...later(first) })
+      const response = await client.target.other.ask(await client.coordinator(id), request, 1)
+      expect(response).toEqual({ errorCode: 0, ...later(first) })
     },
   },
   {

@@ -83,8 +83,8 @@ export const refusalCases: readonly ContractCase[] = [
     body: async (client) => {
       const topic = await client.topic({ 'min.insync.replicas': '2' }, { replicationFactor: 1 })
       // Older brokers take the setting as it is.
-      const answer = isBefore(client.target.facts, 3.7) ? { errorCode: 19 } : { errorCode: 0, baseOffset: 0n }
-      expect(await client.produce(topic, ['x'])).toMatchObject(answer)
+      const response = isBefore(client.target.facts, 3.7) ? { errorCode: 19 } : { errorCode: 0, baseOffset: 0n }
+      expect(await client.produce(topic, ['x'])).toMatchObject(response)
     },
   },
   {

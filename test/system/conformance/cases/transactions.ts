@@ -81,14 +81,14 @@ export const transactionCases: readonly ContractCase[] = [
       const [id, topic] = [freshName('id'), await client.topic()]
       const pair = await client.minted(id)
       await client.begin(id, pair, topic)
-      const answers = await Promise.all([
+      const responses = await Promise.all([
         client.endTransaction(id, pair, true),
         client.endTransaction(id, pair, true),
         client.endTransaction(id, pair, false),
       ])
-      expect(answers[0]).toBe(0)
-      expect([51, 0]).toContain(answers[1])
-      expect([48, 51]).toContain(answers[2])
+      expect(responses[0]).toBe(0)
+      expect([51, 0]).toContain(responses[1])
+      expect([48, 51]).toContain(responses[2])
       expect(await client.finished(id)).toMatchObject({ state: 'CompleteCommit' })
     },
   },
@@ -218,14 +218,14 @@ export const transactionCases: readonly ContractCase[] = [
         longerThanMs: number,
         producerIds: readonly bigint[] = [],
       ): Promise<unknown> => {
-        const answer = await client.send(await client.coordinator(id), {
+        const response = await client.send(await client.coordinator(id), {
           api: 'ListTransactions',
           states,
           producerIds,
           longerThanMs,
         })
-        expect(answer.errorCode).toBe(0)
-        return answer.transactions.filter(({ transactionalId }) => transactionalId === id)
+        expect(response.errorCode).toBe(0)
+        return response.transactions.filter(({ transactionalId }) => transactionalId === id)
       }
       const ongoing = { transactionalId: open, producerId: pair.producerId, state: 'Ongoing' }
       expect(await list(open, [], -1)).toEqual([ongoing])
@@ -327,7 +327,7 @@ export const transactionCases: readonly ContractCase[] = [
       const [pair, node] = [await client.minted(id), await client.coordinator(groupId, 'group')]
       const at = { offset: 7n, metadata: '' }
       const taken = async (commit: () => Promise<ApiResponse<'TxnOffsetCommit'>>): Promise<void> => {
-        const { topics } = await client.settled(commit, (answer) => answer.topics[0]?.partitions[0]?.errorCode ?? 0)
+        const { topics } = await client.settled(commit, (response) => response.topics[0]?.partitions[0]?.errorCode ?? 0)
         expect(only(topics).partitions.filter(({ errorCode }) => errorCode !== 0)).toEqual([])
       }
       const outside = [{ topic, partitions: [{ ...at, partition: 2, leaderEpoch: 5 }] }]
@@ -354,7 +354,7 @@ export const transactionCases: readonly ContractCase[] = [
       await client.ended(id, pair, true)
       const { topics } = await client.until(
         () => client.send(node, { api: 'OffsetFetch', groupId, topics: [{ topic, partitions: [0, 1, 2, 3] }] }),
-        (answer) => answer.topics[0]?.partitions.every(({ errorCode }) => errorCode === 0) === true,
+        (response) => response.topics[0]?.partitions.every(({ errorCode }) => errorCode === 0) === true,
         'stable offsets',
       )
       const epochs = only(topics).partitions.map(({ partition, leaderEpoch }) => [partition, leaderEpoch])
@@ -384,8 +384,8 @@ export const transactionCases: readonly ContractCase[] = [
           topics: [{ topic, partitions }],
         })
         // Kafka 3 answers in any order.
-        const answers = only(topics).partitions.toSorted((a, b) => a.partition - b.partition)
-        return answers.map(({ errorCode }) => errorCode)
+        const responses = only(topics).partitions.toSorted((a, b) => a.partition - b.partition)
+        return responses.map(({ errorCode }) => errorCode)
       }
       await writeOffset(client, id, pair, group, topic, 1n)
       expect(await commit([4_096, 4_097, 0])).toEqual([0, 12, 0])

@@ -30,7 +30,7 @@ export class LostRecords {
   }
 
   #without<Outcome extends ServedOutcome>(outcome: Outcome): Outcome {
-    if (outcome.kind !== 'answer') return outcome
+    if (outcome.kind !== 'response') return outcome
     const response = outcome.response as ServedResponse<'Fetch'>
     const kept = (topic: string, partition: number, batch: StoredBatch): StoredBatch => {
       // A batch without records keeps the marker's offset, so that a reader still reaches the end.
@@ -51,7 +51,7 @@ export class LostRecords {
 
 /** A member that does not learn the state topic's id neither reads nor writes marks, as one of release 0.4.0. */
 export function withoutStateTopicId<Outcome extends ServedOutcome>(outcome: Outcome): Outcome {
-  if (outcome.kind !== 'answer') return outcome
+  if (outcome.kind !== 'response') return outcome
   const response = outcome.response as ServedResponse<'Metadata'>
   const topics = response.topics.map((one) => (one.topic === stateTopic ? { ...one, topicId: undefined } : one))
   return { ...outcome, response: { ...response, topics } }

@@ -114,7 +114,7 @@ export class Denials {
     const ofIds = denials.find(({ topic }) => topic === undefined)
     if (ofIds !== undefined && !('transactionalId' in request && request.transactionalId === null)) {
       this.#count([ofIds])
-      return Promise.resolve({ kind: 'answer', response: refusalOf(request, transactionalIdAuthorizationFailed) })
+      return Promise.resolve({ kind: 'response', response: refusalOf(request, transactionalIdAuthorizationFailed) })
     }
     const asked = topicsOf(request).map(nameOf)
     const met = denials.filter(({ topic }) => topic !== undefined && asked.includes(topic))
@@ -165,12 +165,12 @@ async function withoutTopics(
     Object.assign({}, request, { topics: topicsOf(request).filter((entry) => isDenied(nameOf(entry)) === denied) })
   const [refusal, rest] = [refusalOf(part(true), topicAuthorizationFailed), part(false)]
   // Metadata still names the brokers.
-  if (topicsOf(rest).length === 0 && request.api !== 'Metadata') return { kind: 'answer', response: refusal }
+  if (topicsOf(rest).length === 0 && request.api !== 'Metadata') return { kind: 'response', response: refusal }
   const outcome: ServedOutcome =
     request.api === 'AddPartitionsToTxn'
-      ? { kind: 'answer', response: refusalOf(rest, operationNotAttempted) }
+      ? { kind: 'response', response: refusalOf(rest, operationNotAttempted) }
       : await serve(rest)
-  if (outcome.kind !== 'answer') return outcome
+  if (outcome.kind !== 'response') return outcome
   const topics = [...topicsOf(outcome.response), ...topicsOf(refusal)]
-  return { kind: 'answer', response: Object.assign({}, outcome.response, { topics }) }
+  return { kind: 'response', response: Object.assign({}, outcome.response, { topics }) }
 }

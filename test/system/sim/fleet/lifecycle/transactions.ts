@@ -27,7 +27,7 @@ export class Transactions {
       }),
     )
     return (outcome) => {
-      if (outcome.kind !== 'answer') return
+      if (outcome.kind !== 'response') return
       const { topics } = outcome.response as ServedResponse<'Produce'>
       for (const { topic, partition, batch, transaction } of batches) {
         const result = topics.find((one) => one.topic === topic)?.partitions.find((one) => one.partition === partition)

@@ -11,14 +11,14 @@ const ofProtobuf = { protobuf: { encode: () => Buffer.alloc(0), decode: () => ({
 
 test('a damaged answer gives a codec or an error of the library', async () => {
   const stub = await StubRegistry.start()
-  const answers = [
+  const responses = [
     { id: 1, schema: JSON.stringify(avroOrder), references: [] },
     { id: 1, schema: JSON.stringify(jsonOrder), schemaType: 'JSON' },
     { id: 1, schema: 'package a; message B { map<string, B> c = 1; /* d */ message E {} }', schemaType: 'PROTOBUF' },
   ]
   const decoder = {
     name: 'answers',
-    samples: answers.map((answer) => Buffer.from(JSON.stringify(answer))),
+    samples: responses.map((response) => Buffer.from(JSON.stringify(response))),
     decode: (bytes: Buffer) => {
       stub.fault = (response) => response.end(bytes)
       return stub.client().codec('orders', bytes.includes('PROTOBUF') ? ofProtobuf : {})

@@ -20,7 +20,7 @@ import type { PageFile } from './page-files.js'
 import type { RecentTerms } from './recent-terms.js'
 import type { RoleRegistry } from './role-registry.js'
 
-export interface AnswerServices {
+export interface RouteServices {
   readonly client: ConsoleClient
   /** Names under which the console may be called, in lower case. */
   readonly allowedHosts: readonly string[]
@@ -51,10 +51,10 @@ const json = 'application/json; charset=utf-8'
 const eventStream = 'text/event-stream'
 const oneRole = '/api/roles/'
 
-type FleetAnswer = (fleet: ObservedFleet, query: URLSearchParams, signal: AbortSignal) => Promise<object>
+type FleetResponse = (fleet: ObservedFleet, query: URLSearchParams, signal: AbortSignal) => Promise<object>
 
 /** The JSON of a fleet, by path. Names stand in the query, because browsers remove `.` and `..` from a path. */
-const fleetAnswers: ReadonlyMap<string, FleetAnswer> = new Map<string, FleetAnswer>([
+const fleetResponses: ReadonlyMap<string, FleetResponse> = new Map<string, FleetResponse>([
   ['/api/fleet/members', async (fleet, _, signal) => ({ members: await fleet.members({ signal }) })],
   [
     '/api/fleet/entities',
@@ -81,12 +81,12 @@ const fleetAnswers: ReadonlyMap<string, FleetAnswer> = new Map<string, FleetAnsw
   ],
 ])
 
-export function answerTo(
-  services: AnswerServices,
+export function respondTo(
+  services: RouteServices,
 ): (request: IncomingMessage, response: ServerResponse) => Promise<void> {
   const { client, allowedHosts, registry, fleets, roleJson, observer, streams, historyOf, files, startedAt } = services
 
-  async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async function respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
     for (const [name, value] of Object.entries(safety)) response.setHeader(name, value)
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       response.setHeader('allow', 'GET, HEAD')
@@ -97,7 +97,7 @@ export function answerTo(
     const { host } = request.headers
     if (!mayCall(host, allowedHosts)) {
       // Load balancers probe under any name. A stranger learns no more than whether the console works.
-      if (path === '/healthz') return answerHealth(response, {})
+      if (path === '/healthz') return respondWithHealth(response, {})
       const name = JSON.stringify(hostName(host ?? '') ?? host)
       const why = `the console does not accept requests for the host ${name}; allow it with --allow-host`
       return refuse(response, 421, why)
@@ -109,21 +109,21 @@ export function answerTo(
     if (path === '/healthz') {
       // The answer does not wait for the cluster. This request starts a refresh, and the next probe gets its result.
       void observer.refreshed()
-      return answerHealth(response, { ...client.health().toJSON(), cluster: observer.cluster })
+      return respondWithHealth(response, { ...client.health().toJSON(), cluster: observer.cluster })
     }
-    if (path === '/api/runs') return await answerRuns(response, new URLSearchParams(query).get('role'))
+    if (path === '/api/runs') return await respondWithRuns(response, new URLSearchParams(query).get('role'))
     if (path === '/api/events') return streamEvents(request, response)
     if (path === '/api/roles' || path.startsWith(oneRole)) {
       const role = roleIn(path, query)
       if (role === 'malformed') return refuse(response, 400, 'the role is not percent-encoded UTF-8; write % as %25')
-      return role === undefined ? await answerRoles(response) : await answerRole(response, role)
+      return role === undefined ? await respondWithRoles(response) : await respondWithRole(response, role)
     }
-    const fleetAnswer = fleetAnswers.get(path)
-    if (fleetAnswer !== undefined) return await answerFleet(response, fleetAnswer, new URLSearchParams(query))
+    const fleetResponse = fleetResponses.get(path)
+    if (fleetResponse !== undefined) return await respondWithFleet(response, fleetResponse, new URLSearchParams(query))
     return refuse(response, 404, 'there is nothing at this path; try / or /api/roles')
   }
 
-  async function answerFleet(response: ServerResponse, ask: FleetAnswer, query: URLSearchParams): Promise<void> {
+  async function respondWithFleet(response: ServerResponse, ask: FleetResponse, query: URLSearchParams): Promise<void> {
     const name = query.get('fleet') ?? ''
     const gone = new AbortController()
     response.once('close', () => gone.abort())
@@ -141,19 +141,19 @@ export function answerTo(
     }
   }
 
-  function answerHealth(response: ServerResponse, details: object): void {
+  function respondWithHealth(response: ServerResponse, details: object): void {
     const { isHealthy } = client.health()
     send(response, isHealthy ? 200 : 503, json, textOf({ isHealthy, ...details }))
   }
 
-  async function answerRoles(response: ServerResponse): Promise<void> {
+  async function respondWithRoles(response: ServerResponse): Promise<void> {
     await observer.refreshed()
     if (observer.cluster.state === 'reachable') await services.countTerms()
     const roles = [...registry.roles()].sort().map(roleJson)
     send(response, 200, json, textOf(fleets.withUnserved({ startedAt, cluster: observer.cluster, roles })))
   }
 
-  async function answerRole(response: ServerResponse, role: string): Promise<void> {
+  async function respondWithRole(response: ServerResponse, role: string): Promise<void> {
     if (registry.view(role) === undefined) await observer.refreshed()
     // Neither a list nor a new watch has a role that all its members have left.
     const isUnlisted = registry.view(role) === undefined && observer.cluster.state === 'reachable'
@@ -169,7 +169,7 @@ export function answerTo(
     send(response, 200, json, textOf({ ...roleJson(role), cluster: observer.cluster, history }))
   }
 
-  async function answerRuns(response: ServerResponse, role: string | null): Promise<void> {
+  async function respondWithRuns(response: ServerResponse, role: string | null): Promise<void> {
     if (role === null) return refuse(response, 400, 'name the role, as in /api/runs?role=nightly-report')
     send(response, 200, json, textOf({ role, ...(await services.runsOf(role)) }))
   }
@@ -183,7 +183,7 @@ export function answerTo(
     }
   }
 
-  return answer
+  return respond
 }
 
 function textOf(document: object): string {

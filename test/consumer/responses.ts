@@ -13,7 +13,7 @@ export type Changes = {
   [A in ApiName]?: (response: ApiResponse<A>, request: ApiRequest<A>) => Partial<ApiResponse<A>>
 }
 
-export function answering(changes: Changes): ConnectableCluster {
+export function responding(changes: Changes): ConnectableCluster {
   return interposed(cluster, async <A extends ApiName>({ request }: Sent<A>, pass: () => Promise<ApiResponse<A>>) => {
     const response = await pass()
     const api: A = request.api
@@ -23,7 +23,7 @@ export function answering(changes: Changes): ConnectableCluster {
 }
 
 /** Changes each partition that is fetched of a user's topic. */
-export const fetched = (change: (answer: CommittedPartition) => Partial<CommittedPartition>): Changes => ({
+export const fetched = (change: (response: CommittedPartition) => Partial<CommittedPartition>): Changes => ({
   FetchCommitted: ({ topics }) => ({
     topics: topics.map(({ topic, partitions }) => ({
       topic,
