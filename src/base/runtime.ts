@@ -200,7 +200,7 @@ export function sleep(runtime: Runtime, delayMs: number, signal?: AbortSignal): 
 }
 
 /** Resolves in the runtime's next turn of the event loop. */
-export function nextTurnOf(runtime: Runtime): Promise<void> {
+export function yieldToEventLoop(runtime: Runtime): Promise<void> {
   return runtime.nextTurn?.() ?? sleep(runtime, 0)
 }
 

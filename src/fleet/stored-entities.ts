@@ -41,7 +41,7 @@ export function storedEntities(
     try {
       for await (const records of storedRecords(client, fleet, { prefix, signal })) {
         for (const { entity, message } of records) {
-          while (!budget.admits(true)) await budget.nextTurn()
+          while (!budget.admits(true)) await budget.yieldToEventLoop()
           signal.throwIfAborted()
           const state = stateOf(durable, { fleet, entity }, message)
           yield { name: entity, state: state instanceof Promise ? await withSignal(state, signal) : state }

@@ -94,10 +94,10 @@ export class Lane {
     let wasUrgent = false
     for (;;) {
       const isBlocked = (this.#front.at(-1) ?? this.#back[0])?.isBlocked === true
-      const isOthersTurn: boolean = wasUrgent && this.last !== undefined && !isBlocked
-      const urgent: Job | undefined = this.#stopped === undefined && !isOthersTurn ? this.#urgent() : undefined
+      const isOtherNext: boolean = wasUrgent && this.last !== undefined && !isBlocked
+      const urgent: Job | undefined = this.#stopped === undefined && !isOtherNext ? this.#urgent() : undefined
       // On the others' turn an urgent job may be due, which must not wait for a job that is held back.
-      if (urgent === undefined && !isOthersTurn && (isBlocked || this.#isHeldBack)) {
+      if (urgent === undefined && !isOtherNext && (isBlocked || this.#isHeldBack)) {
         await this.#woken.wait()
         continue
       }

@@ -6,7 +6,7 @@
 import { AwakeClock } from '../base/awake-clock.js'
 import { overloadError } from '../base/errors.js'
 import { heapLimitBytes, usedHeapShare } from '../base/heap.js'
-import { nextTurnOf, type Runtime } from '../base/runtime.js'
+import { type Runtime, yieldToEventLoop } from '../base/runtime.js'
 
 export type KafkaWait = 'commit' | 'load'
 
@@ -131,7 +131,7 @@ export class Stall {
   /** Rejects in the next turn, so that a caller that repeats at once does not block the event loop. */
   async refuse(subject: string): Promise<never> {
     const message = this.refusalOf(subject)
-    await nextTurnOf(this.#runtime)
+    await yieldToEventLoop(this.#runtime)
     throw overloadError(message)
   }
 

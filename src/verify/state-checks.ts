@@ -71,7 +71,7 @@ export async function stateFindings(
   }
   // Long reads come last, so that a large topic costs no other topic its checks.
   const { runtime, cluster } = services
-  const growth = await inTurn(runtime, checked, deadline, async ({ check, layout }, share) => {
+  const growth = await inSequence(runtime, checked, deadline, async ({ check, layout }, share) => {
     const partitions = await measureTopic(cluster, check.topic, brokers, share)
     const ownedBy = layout && wayOf(layout)
     return judgeGrowth({ kind: 'state', check, partitions, ownedBy, broker: reachableBroker(facts) })
@@ -79,14 +79,14 @@ export async function stateFindings(
   const byPartition = checked.flatMap(({ check, layout }) =>
     layout?.isByPartition ? [{ topic: check.name, layout }] : [],
   )
-  const ofNewest = await inTurn(runtime, byPartition, deadline, ({ topic, layout }, share) =>
+  const ofNewest = await inSequence(runtime, byPartition, deadline, ({ topic, layout }, share) =>
     newestLayoutFindings(cluster, topic, layout, share),
   )
   return [...[...findings, ...ofNewest].map(explainedForState), ...growth]
 }
 
 /** Gives each topic an equal share of the time that is left. */
-async function inTurn<Topic>(
+async function inSequence<Topic>(
   runtime: Runtime,
   topics: readonly Topic[],
   deadline: Deadline,

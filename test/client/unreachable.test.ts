@@ -25,7 +25,7 @@ describe('a list of brokers with which nothing can work', () => {
 
   test('is used where one entry has a port', async () => {
     const brokers = brokerPoolOf(kafkaAt(['localhost', 'kafka:9092']))
-    for (let turn = 0; turn < 4; turn++) {
+    for (let round = 0; round < 4; round++) {
       expect(await nextSeedBroker(brokers)).toMatchObject({ host: 'kafka', port: 9092 })
     }
   })

@@ -333,7 +333,7 @@ describe('the fold', () => {
 
 describe('terms', () => {
   // What the role's own transactions write, with the true term of each lease: some producers are of other ports.
-  const turn = fc.record({
+  const round = fc.record({
     renewals: fc.integer({ min: 0, max: 4 }),
     isOurs: fc.boolean(),
     resigns: fc.boolean(),
@@ -342,10 +342,10 @@ describe('terms', () => {
 
   it('strictly rise over tokens and tombstones, for a reader from the start and for late ones', () => {
     fc.assert(
-      fc.property(fc.array(turn, { minLength: 1, maxLength: 8 }), fc.nat(40), (turns, start) => {
+      fc.property(fc.array(round, { minLength: 1, maxLength: 8 }), fc.nat(40), (passes, start) => {
         const records: { readonly record: ReadRecord; readonly term: number; readonly isOurs: boolean }[] = []
         let offset = 10
-        for (const [index, one] of turns.entries()) {
+        for (const [index, one] of passes.entries()) {
           const term = offset
           const pair = `${one.producer}:${index}`
           const of = one.isOurs ? { of: incarnation('a', 1) } : {}

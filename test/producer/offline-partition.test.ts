@@ -24,7 +24,7 @@ const writers: Record<string, () => Promise<readonly RecordPosition[]>> = {
 describe.each(Object.entries(writers))('%s', (_, write) => {
   async function partitionsOfWrites(): Promise<readonly number[]> {
     const oneByOne = []
-    for (let turn = 0; turn < 6; turn++) oneByOne.push(await clock.settle(write()))
+    for (let round = 0; round < 6; round++) oneByOne.push(await clock.settle(write()))
     const together = await clock.settle(Promise.all(Array.from({ length: 6 }, write)))
     return [...new Set([...oneByOne, ...together].flat().map(({ partition }) => partition))].sort()
   }
@@ -47,7 +47,7 @@ describe.each(Object.entries(writers))('%s', (_, write) => {
       { api: 'Metadata', when: ({ request }) => isAsking(request), times: Number.POSITIVE_INFINITY },
       { do: 'delay', ms: 1 },
     )
-    for (let turn = 0; turn < 100; turn++) {
+    for (let round = 0; round < 100; round++) {
       await clock.settle(write())
       await clock.advance(50)
     }

@@ -7,7 +7,7 @@ import { type AddressInfo, connect, type Socket } from 'node:net'
 import { constants, PerformanceObserver } from 'node:perf_hooks'
 import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { connect as connectSecurely } from 'node:tls'
 import express, { type RequestHandler } from 'express'
 import { fastify } from 'fastify'
@@ -185,7 +185,7 @@ test('forces no garbage collection to learn whether such a handler is done', asy
   const { stop, response } = await deserted(() => undefined, { timeoutMs: 300 })
   await stop()
   // Node queues an entry in one turn, and delivers it in the next.
-  await nextTurn().then(nextTurn)
+  await yieldToEventLoop().then(yieldToEventLoop)
   expect(flags.filter((flag) => flag & constants.NODE_PERFORMANCE_GC_FLAGS_FORCED)).toEqual([])
   response.end()
 })

@@ -35,10 +35,10 @@ export async function compareBuilds(
 ): Promise<Comparison> {
   const pairs: (readonly [Outcome, Outcome])[] = []
   for (let round = 0; round < rounds; round++) {
-    const inTurn = round % 2 === 0 ? [older, newer] : [newer, older]
+    const inSequence = round % 2 === 0 ? [older, newer] : [newer, older]
     const outcomes = await runSubjects(
       measure,
-      inTurn.map(({ name, bench }) => ({
+      inSequence.map(({ name, bench }) => ({
         name: `${measure.subjects[index]?.name}, ${name}`,
         index,
         bench: { ...bench, series: round },

@@ -8,7 +8,7 @@ import { compactedTopic } from './place.js'
 import { freshRole } from './rivals/subjects.js'
 
 const roundMs = 500
-const turns = { warmUpRounds: 24, rounds: 8 }
+const rounds = { warmUpRounds: 24, rounds: 8 }
 /** A round has only a few samples that wait for the end of a lease, so those warm up side by side. */
 const failOverWarmUps = 100
 const leaseMs = 10_000
@@ -100,7 +100,7 @@ const acquire: Measure = {
   title: 'Acquire a role that nobody leads',
   unit: 'ms',
   better: 'lower',
-  ...turns,
+  ...rounds,
   subjects: [
     bare('register, lookup, epoch bump, lease', async (role, member) => {
       return await timeOf(async () => {
@@ -132,7 +132,7 @@ const renew: Measure = {
   title: 'Renew a lease',
   unit: 'ms',
   better: 'lower',
-  ...turns,
+  ...rounds,
   subjects: [
     bare('lease', async (role, member) => {
       const term = await member.mint(role)
@@ -155,7 +155,7 @@ const handOver: Measure = {
   title: 'Resign, until the next member leads',
   unit: 'ms',
   better: 'lower',
-  ...turns,
+  ...rounds,
   subjects: [
     bare('epoch bump, vacate; lookup, epoch bump, lease', async (role, leader, next) => {
       const term = await leader.mint(role)

@@ -9,7 +9,7 @@ import { percentile } from '../../test/support/percentile.js'
 import { type Bench, loadLibrary, type Measure, type Subject } from './measure.js'
 import { sharedRounds } from './once-per-run.js'
 import { compactedTopic, placeOn } from './place.js'
-import { cpuMsOf, inTurn } from './scale.js'
+import { atIntervals, cpuMsOf } from './scale.js'
 
 export interface Leading {
   readonly roles: number
@@ -48,7 +48,7 @@ export async function lead(bench: Bench, { roles, leaseMs }: Leading): Promise<F
     const cpuPercent = (100 * (await cpuMsOf(() => delay(spanMs)))) / spanMs
     // The writes keep their schedule. If each waited for the last, a long delay would count only once.
     const times: number[] = []
-    await inTurn(Array.from({ length: writes }), spanMs / writes, async () => {
+    await atIntervals(Array.from({ length: writes }), spanMs / writes, async () => {
       const startedAt = performance.now()
       await write()
       times.push(performance.now() - startedAt)

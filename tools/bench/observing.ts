@@ -27,12 +27,12 @@ function writer(name: string, observe?: (client: CoordinationClient) => Promise<
       const client = new CoordinationClient({ kafka: kafkaAt(brokers) })
       const around: Around = (await observe?.(client)) ?? ((send) => send(undefined))
       const leadership = await client.acquire(role)
-      const turns = 20
+      const rounds = 20
       const writeOn = async (): Promise<void> => {
-        for (let turn = 0; turn < turns; turn++)
+        for (let pass = 0; pass < rounds; pass++)
           await around((headers) => leadership.send({ topic, messages: [{ value, headers }] }))
       }
-      const round = () => cpuOf(inFlight * turns, () => Promise.all(Array.from({ length: inFlight }, writeOn)))
+      const round = () => cpuOf(inFlight * rounds, () => Promise.all(Array.from({ length: inFlight }, writeOn)))
       for (let warmUp = 0; warmUp < 3; warmUp++) await round()
       return { round, close: () => client.close() }
     },

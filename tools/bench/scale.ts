@@ -16,7 +16,11 @@ export async function cpuMsOf(work: () => Promise<unknown>): Promise<number> {
 }
 
 /** Begins `work` for one element after the other. */
-export async function inTurn<T>(all: readonly T[], everyMs: number, work: (one: T) => Promise<unknown>): Promise<void> {
+export async function atIntervals<T>(
+  all: readonly T[],
+  everyMs: number,
+  work: (one: T) => Promise<unknown>,
+): Promise<void> {
   const startedAt = performance.now()
   const begun: Promise<unknown>[] = []
   for (const one of all) {

@@ -32,7 +32,7 @@ type Writer = (ms: number) => Promise<readonly number[]>
 const warmUpMs = 1_500
 const roundMs = 300
 /** V8 and the JVM go on compiling for the first thousands of transactions. */
-const turns = { warmUpRounds: 30, rounds: 11 }
+const rounds = { warmUpRounds: 30, rounds: 11 }
 /** Below the 1 MiB that brokers and clients take by default. */
 const batchBytes = 900_000
 const keyedPartitions = 12
@@ -115,8 +115,8 @@ function mandate(load: Load, variant?: 'stampRecords: false' | 'one send with al
       const message = { value: randomBytes(load.bytes) }
       const isOneSend = variant === 'one send with all records'
       const messages = Array.from({ length: isOneSend ? load.inFlight : 1 }, () => message)
-      let turn = 0
-      const keyed = (): GuardedMessage[] => [{ key: keys[turn++ % keys.length], value: message.value }]
+      let round = 0
+      const keyed = (): GuardedMessage[] => [{ key: keys[round++ % keys.length], value: message.value }]
       const write = (): Promise<unknown> => leadership.send({ topic, messages: load.isKeyed ? keyed() : messages })
       const close = (): Promise<void> => client.close()
       return await (isOneSend ? inTransactions(load, repeating(write), close) : inSingleWrites(load, write, close))
@@ -218,7 +218,7 @@ function manyInFlight(inFlight: number, bytes: number): Measure {
     title: `Fenced writes of ${bytes.toLocaleString('en')} bytes, ${inFlight.toLocaleString('en')} in flight`,
     unit: 'records/s',
     better: 'higher',
-    ...turns,
+    ...rounds,
     subjects: [
       ...clients(load),
       // Only mandate writes headers by default.
@@ -251,7 +251,7 @@ export const writeMeasures: readonly Measure[] = [
     title: 'Fenced writes of 200 bytes, one at a time',
     unit: 'ms',
     better: 'lower',
-    ...turns,
+    ...rounds,
     subjects: [requestsAlone(single), ...clients(single)],
   },
   manyInFlight(512, 200),

@@ -59,7 +59,7 @@ export function recentTerms(registry: RoleRegistry, log: TermLog, runtime: Runti
   }
 
   /** The roles that change hands most take turns with those that have waited longest, so neither kind starves. */
-  function inTurn(): readonly Role[] {
+  function inRotation(): readonly Role[] {
     const oldest = [...waiting]
     const busiest = oldest.toSorted((a, b) => registry.terms(b).length - registry.terms(a).length)
     return [...new Set(busiest.flatMap((role, index) => [role, oldest[index] ?? role]))]
@@ -86,7 +86,7 @@ export function recentTerms(registry: RoleRegistry, log: TermLog, runtime: Runti
     for (const role of waiting) if (!due.has(role)) waiting.delete(role)
     for (const role of due) waiting.add(role)
     if (waiting.size === 0) return
-    const groups = await log.groupsOf(inTurn(), options).catch(() => [])
+    const groups = await log.groupsOf(inRotation(), options).catch(() => [])
     for (const group of groups.slice(0, maxReadings)) await count(group)
   }
 

@@ -4,7 +4,7 @@
  * A signal that went to the command too, as Ctrl-C does, is not sent to it again: some programs give up their work at
  * the second one.
  */
-import { nextTurnOf, systemRuntime } from '../../base/runtime.js'
+import { systemRuntime, yieldToEventLoop } from '../../base/runtime.js'
 import { endProcess } from '../process-end.js'
 import { SignalProbe } from './signal-probe.js'
 
@@ -75,7 +75,7 @@ export class Signals {
 
   /** Resolves when `take` has had all signals so far. A signal to the group can end the command before that. */
   async passedOn(): Promise<void> {
-    await nextTurnOf(systemRuntime)
+    await yieldToEventLoop(systemRuntime)
     await this.#receiver?.probe.caughtUp()
     await this.#passing
   }

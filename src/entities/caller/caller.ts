@@ -7,7 +7,7 @@ import { AsyncResource } from 'node:async_hooks'
 import { coordinationError, isRetriableTransport, overloadError, thrownMessage } from '../../base/errors.js'
 import { noteNoEffect, noteUnknownEffect } from '../../base/http-errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
-import { nextTurnOf } from '../../base/runtime.js'
+import { yieldToEventLoop } from '../../base/runtime.js'
 import { WarningLimit } from '../../base/warning-limit.js'
 import type { ClientInternals } from '../../client/internals.js'
 import { checkId, durableDefaults } from '../../fleet/durable/options.js'
@@ -178,7 +178,7 @@ export class Caller {
   async #refuse(entity: EntityName, isStalled: boolean): Promise<never> {
     const { runtime, stall } = this.#client.services
     // A caller that repeats at once then does not block the event loop.
-    await nextTurnOf(runtime)
+    await yieldToEventLoop(runtime)
     if (this.#client.refusesCalls) throw this.#stoppingError()
     const name = named({ fleet: this.#fleet, entity })
     if (isStalled) throw overloadError(stall.refusalOf(`A call to ${name}`))

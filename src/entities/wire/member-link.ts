@@ -6,7 +6,7 @@
  */
 
 import { inNoCallersContext } from '../../base/reentrancy.js'
-import { nextTurnOf, sleep, waitAtMost } from '../../base/runtime.js'
+import { sleep, waitAtMost, yieldToEventLoop } from '../../base/runtime.js'
 import { WarningLimit } from '../../base/warning-limit.js'
 import type { Services } from '../../client/internals.js'
 import { callText, encodeCallRequest } from '../../format/fleet/call.js'
@@ -95,7 +95,7 @@ export class MemberLink implements ExchangeTarget {
     if (this.#isDue) return
     this.#isDue = true
     // The request belongs to none of its callers.
-    void inNoCallersContext(() => nextTurnOf(this.#services.runtime).then(() => this.#flush()))
+    void inNoCallersContext(() => yieldToEventLoop(this.#services.runtime).then(() => this.#flush()))
   }
 
   #flush(): void {

@@ -1,6 +1,6 @@
 /** Writes the outcomes of one request as they come. Those of one turn of the event loop share a signed part. */
 
-import { nextTurnOf, type Runtime, type Timer } from '../../base/runtime.js'
+import { type Runtime, type Timer, yieldToEventLoop } from '../../base/runtime.js'
 import { type CallOutcome, encodeCallResponse, type OwnerClock, signatureOf } from '../../format/fleet/call.js'
 import { outcomeText, partWriter } from '../../format/fleet/call-batch.js'
 import { heartbeatMsOf } from '../call-rules.js'
@@ -60,7 +60,7 @@ export class ResponseStream implements OutcomeWriter {
   #writeSoon(): void {
     if (this.#isDue) return
     this.#isDue = true
-    void nextTurnOf(this.#runtime).then(() => {
+    void yieldToEventLoop(this.#runtime).then(() => {
       this.#isDue = false
       if (!this.#isEnded) this.#write()
     })

@@ -16,7 +16,7 @@ import { emptyPlan, type MovePlan, nextPlan } from '../placement/planner.js'
 import { saturationAfter, tickMs, unsaturated } from '../placement/saturation.js'
 import { motives, surveyOf } from '../placement/survey.js'
 import type { ClaimedEntities } from '../serving/claimed-entities.js'
-import { candidateLoads, inTurns, type Served } from './entity-loads.js'
+import { candidateLoads, inSlices, type Served } from './entity-loads.js'
 import { type Capacity, type Measurement, Meter } from './meter.js'
 
 export interface BalancerOptions<State> {
@@ -231,7 +231,7 @@ export class Balancer<State> {
     const { services, member, entities, cost } = this.#options
     const served: { -readonly [Field in keyof Served]: Served[Field] }[] = []
     let hasCosts = cost !== undefined
-    for await (const part of inTurns(services.runtime, entities.serving())) {
+    for await (const part of inSlices(services.runtime, entities.serving())) {
       const serving = part.filter(({ phase }) => phase === 'serving')
       const costs: readonly number[] | undefined = hasCosts ? this.#costsOf(serving) : undefined
       if (hasCosts && costs === undefined) for (const one of served) one.cost = undefined

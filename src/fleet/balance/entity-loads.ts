@@ -1,5 +1,5 @@
 /** Estimates how much of a member's load each of its entities causes. */
-import { nextTurnOf, type Runtime, wallNow } from '../../base/runtime.js'
+import { type Runtime, wallNow, yieldToEventLoop } from '../../base/runtime.js'
 import { utilisationOf } from '../../format/fleet/load.js'
 import type { Tally } from '../member/traffic.js'
 import { candidatesAmong, type EntityLoad } from '../placement/moves.js'
@@ -19,13 +19,13 @@ interface Totals {
   readonly cost: number
 }
 
-const entitiesPerTurn = 5_000
+const entitiesPerTick = 5_000
 
 /** Yields the items in parts, and lets the event loop run between two parts. */
-export async function* inTurns<T>(runtime: Runtime, items: readonly T[]): AsyncGenerator<readonly T[]> {
-  for (let first = 0; first < items.length; first += entitiesPerTurn) {
-    if (first > 0) await nextTurnOf(runtime)
-    yield items.slice(first, first + entitiesPerTurn)
+export async function* inSlices<T>(runtime: Runtime, items: readonly T[]): AsyncGenerator<readonly T[]> {
+  for (let first = 0; first < items.length; first += entitiesPerTick) {
+    if (first > 0) await yieldToEventLoop(runtime)
+    yield items.slice(first, first + entitiesPerTick)
   }
 }
 
@@ -38,7 +38,7 @@ export async function candidateLoads(
 ): Promise<readonly EntityLoad[]> {
   const totals = totalsOf(entities)
   let kept: readonly EntityLoad[] = []
-  for await (const part of inTurns(runtime, entities)) {
+  for await (const part of inSlices(runtime, entities)) {
     const loads = kept.concat(entityLoads(measured, part, totals).filter(mayMove)).sort((a, b) => b.load - a.load)
     kept = candidatesAmong(loads, Number(wallNow(runtime)))
   }

@@ -5,7 +5,7 @@
  * that lies behind it in the log sees it and waits. So it never hides an owner, and terms, which are offsets, only
  * rise.
  */
-import { nextTurnOf, type Runtime } from '../../base/runtime.js'
+import { type Runtime, yieldToEventLoop } from '../../base/runtime.js'
 import type { EntityRow } from '../../format/fleet/entity.js'
 import type { FleetKey } from '../../format/fleet/key.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -49,7 +49,7 @@ export interface LeftoverRows extends Leftover {
   readonly replacement?: EntityRow
 }
 
-const rowsPerTurn = 2_500
+const rowsPerTick = 2_500
 const rowsPerTransaction = 1_000
 
 /**
@@ -73,7 +73,7 @@ export async function leftoverRows<T>(
       const picked = pick({ kind, name: entity, row, found: [{ key: { kind: 'entity', entity }, offset }] })
       if (picked !== undefined) leftovers.push(picked)
     }
-    if (++seen % rowsPerTurn === 0) await nextTurnOf(runtime)
+    if (++seen % rowsPerTick === 0) await yieldToEventLoop(runtime)
   }
   return leftovers
 }

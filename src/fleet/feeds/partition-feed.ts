@@ -64,7 +64,7 @@ export class PartitionFeed {
     this.#commitAt = this.#now + commitEveryMs
     for (const message of messages) {
       if (this.#writer.isFull || this.#now >= this.#commitAt) await this.#commit(message.offset)
-      while (!budget.admits(true)) await budget.nextTurn()
+      while (!budget.admits(true)) await budget.yieldToEventLoop()
       if (this.#shard.signal.aborted) return await this.#commit(message.offset)
       const record = fedRecordOf(topic, partition, message)
       const attempt = this.#attempt(record)
@@ -91,10 +91,10 @@ export class PartitionFeed {
 
   async #await(record: FedRecord, result: PromiseLike<FedMessages>): Promise<Failure | undefined> {
     try {
-      const turn = this.#context.budget.nextTurn()
+      const yielded = this.#context.budget.yieldToEventLoop()
       const output = (await withSignal(Promise.resolve(result), this.#shard.signal)) ?? []
       if (countOf(output) > 0) this.#writer.add({ record, output })
-      return void this.#context.probes.note(record, this.#successOf(output, turn))
+      return void this.#context.probes.note(record, this.#successOf(output, yielded))
     } catch (error) {
       this.#shard.signal.throwIfAborted()
       return { error, fault: faultOf(error, record) }
@@ -139,11 +139,11 @@ export class PartitionFeed {
 
   async #probe(record: FedRecord): ReturnType<Probe> {
     const { toMessages, budget } = this.#context
-    while (!budget.admits(true)) await budget.nextTurn()
+    while (!budget.admits(true)) await budget.yieldToEventLoop()
     try {
-      const [result, turn] = [toMessages(record), budget.nextTurn()]
+      const [result, yielded] = [toMessages(record), budget.yieldToEventLoop()]
       const output = isThenable(result) ? await withSignal(Promise.resolve(result), this.#shard.signal) : undefined
-      return this.#successOf(output, turn)
+      return this.#successOf(output, yielded)
     } catch {
       this.#shard.signal.throwIfAborted()
       return 'failed'
@@ -151,8 +151,8 @@ export class PartitionFeed {
   }
 
   /** `turn` identifies the turn of the event loop in which the function was called. */
-  #successOf(output: FedMessages, turn: Promise<void>): Success {
-    if (turn !== this.#context.budget.nextTurn()) return 'waited'
+  #successOf(output: FedMessages, yielded: Promise<void>): Success {
+    if (yielded !== this.#context.budget.yieldToEventLoop()) return 'waited'
     return countOf(output) > 0 ? 'instant' : 'skipped'
   }
 

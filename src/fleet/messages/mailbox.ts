@@ -57,7 +57,7 @@ interface Wait {
   readonly until?: number
 }
 
-const nextTurn: Wait = { queue: 'turn' }
+const ordinaryWait: Wait = { queue: 'ordinary' }
 const firstBatchSize = 16
 /** After a death, each message of the sole suspect's batch has to run alone. */
 const maxSuspectsInBatch = 16
@@ -65,7 +65,7 @@ const pauses = { firstMs: 100, longestMs: 30_000 }
 /** A message that is held back is looked at again after this long, because the broker's clock may be set meanwhile. */
 const longestTimerMs = 600_000
 const clockLooksPerLease = 20
-const commandRetry: Wait = { queue: 'turn', pauseMs: 500 }
+const commandRetry: Wait = { queue: 'ordinary', pauseMs: 500 }
 const nextMicrotask = Promise.resolve()
 
 export class Mailbox implements BatchOwner {
@@ -184,12 +184,12 @@ export class Mailbox implements BatchOwner {
         wait = await this.#receiveNext()
         // A request that has come meanwhile must not wait for a pause, which may take hours.
         if (due.discards !== undefined) wait = undefined
-        else if (due.size > 0) wait ??= nextTurn
+        else if (due.size > 0) wait ??= ordinaryWait
       }
     }
     this.#isRunning = false
     if (this.isClosed) return
-    if (wait !== nextTurn) slots.leaveQueue(this)
+    if (wait !== ordinaryWait) slots.leaveQueue(this)
     if (wait === undefined || (wait.pauseMs ?? wait.until) !== undefined) this.#endTrial()
     if (wait === undefined && !this.#hasCommands) return emptied(this)
     slots.release(this)
@@ -249,7 +249,7 @@ export class Mailbox implements BatchOwner {
   /** Makes one attempt. It awaits nothing but the commit if the messages and the state are in memory. */
   async #receiveNext(): Promise<Wait | undefined> {
     const { slots, search, inbox, attempts: log, membership } = this.#context
-    if (search.stopsOthers && this.trial?.state !== 'alone') return nextTurn
+    if (search.stopsOthers && this.trial?.state !== 'alone') return ordinaryWait
     const size = this.#failure === undefined && !this.isSlow ? Math.min(this.#batchSize, slots.batchLimitOf(this)) : 1
     const { erasures } = inbox
     let left = this.#due.lend(size)
@@ -267,7 +267,7 @@ export class Mailbox implements BatchOwner {
       if (next[0] === undefined || this.isClosed) return void this.#setFailure(undefined)
       // All bodies stay in memory, also while the entity's `start` hangs.
       this.bytes = loaded.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
-      if (slots.isOverdrawnFor(this) && this.trial === undefined) return nextTurn
+      if (slots.isOverdrawnFor(this) && this.trial === undefined) return ordinaryWait
       slots.hold(this, this.bytes)
       const before = log.of(next[0])
       if (isPausing(before, membership.brokerNow())) {
@@ -276,7 +276,7 @@ export class Mailbox implements BatchOwner {
         if (inbox.erasures !== erasures || this.isClosed) return undefined
         if (this.#failure?.attempts !== before) this.#setFailure(undefined)
       } else if (before.postponed !== undefined) await log.storeAgain(next[0])
-      const wait = this.isClosed ? nextTurn : this.#waitBefore(next[0], before)
+      const wait = this.isClosed ? ordinaryWait : this.#waitBefore(next[0], before)
       if (wait !== undefined) return wait
       const batch = this.#sharingAttempt(next, before)
       const attempt = () => this.#attempt(new DueBatch(this.#context, this, batch, before), erasures)
@@ -306,16 +306,16 @@ export class Mailbox implements BatchOwner {
     if ((attempts.failures > 0 || attempts.postponed !== undefined) && this.#failure?.id !== message.id)
       this.#setFailure(failureOf(message, attempts))
     const heldMs = attempts.retryAt === undefined ? 0 : attempts.retryAt - membership.brokerNow()
-    if (heldMs > 0) return { queue: 'turn', pauseMs: Math.min(heldMs, longestTimerMs) }
+    if (heldMs > 0) return { queue: 'ordinary', pauseMs: Math.min(heldMs, longestTimerMs) }
     const until = pauseEndOf(attempts)
     if (until !== undefined && until > membership.brokerNow()) return { queue: 'retry', until }
     if (this.#suspect?.id !== message.id || !isSuspect(attempts)) this.#endTrial()
     if (isSuspect(attempts) && this.#suspect === undefined) {
-      const admitted = (): void => (this.#isRunning ? undefined : this.#beginWait(nextTurn))
+      const admitted = (): void => (this.#isRunning ? undefined : this.#beginWait(ordinaryWait))
       this.#suspect = { id: message.id, trial: search.join(attempts, admitted) }
       health.suspects += 1
     }
-    if (this.trial?.state === 'waiting' || !slots.claim(this, this.trial?.state === 'alone')) return nextTurn
+    if (this.trial?.state === 'waiting' || !slots.claim(this, this.trial?.state === 'alone')) return ordinaryWait
     if (this.trial !== undefined) health.reportSearch()
     return undefined
   }

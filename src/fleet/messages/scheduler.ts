@@ -1,6 +1,6 @@
 /** Gives the partitions of a member their turns to begin due messages, and to write their marks. */
 import { inNoCallersContext } from '../../base/reentrancy.js'
-import { nextTurnOf, type Timer } from '../../base/runtime.js'
+import { type Timer, yieldToEventLoop } from '../../base/runtime.js'
 import type { DurableSettings } from '../durable/options.js'
 import type { LoopBudget } from '../durable/turns/loop-budget.js'
 import type { AttemptLogOptions } from './attempt-log.js'
@@ -19,7 +19,7 @@ export interface SchedulerOptions extends Recipients, MessageHealthOptions {
 
 /** Messages that lie together in a partition share their Fetch and their transaction marker. */
 const stepsPerPartition = 128
-const stepsPerTurn = 4_096
+const stepsPerTick = 4_096
 /** The member looks at its timers at least this often, because the broker's clock may be set meanwhile. */
 const longestSleepMs = 10_000
 
@@ -92,7 +92,7 @@ export class Scheduler {
   wake(): void {
     if (this.#isRoundQueued || this.#queue.size === 0) return
     this.#isRoundQueued = true
-    void nextTurnOf(this.#options.runtime).then(() => {
+    void yieldToEventLoop(this.#options.runtime).then(() => {
       this.#isRoundQueued = false
       // The reader of the log has the context of whoever has joined, which may be a request.
       inNoCallersContext(() => this.#round())
@@ -126,8 +126,8 @@ export class Scheduler {
       const taken = mailboxes.wakeDue(now, stepsPerPartition)
       if (taken > 0 && this.#queue.delete(mailboxes)) this.#queue.add(mailboxes)
       steps += taken
-      if (taken === stepsPerPartition || steps >= stepsPerTurn) this.wake()
-      if (steps >= stepsPerTurn) return
+      if (taken === stepsPerPartition || steps >= stepsPerTick) this.wake()
+      if (steps >= stepsPerTick) return
     }
     // A partition that is held back has timers in the past, which must not hide the next timer of the others.
     const nextAt = indexed.reduce(

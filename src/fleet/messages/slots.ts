@@ -31,12 +31,12 @@ export interface SlotHolder {
 }
 
 /**
- * - `turn`: the queue itself.
+ * - `ordinary`: the queue itself.
  * - `suspect`: goes first, because the search for a deadly message waits for it.
  * - `retry`, `stuck`: join the queue at the rate of retries. The message has failed a few times, or many times. A pause
  *   by the retry policy counts as many.
  */
-export type SlotQueue = 'turn' | 'suspect' | 'retry' | 'stuck'
+export type SlotQueue = 'ordinary' | 'suspect' | 'retry' | 'stuck'
 
 export interface SlotsOptions {
   readonly runtime: Runtime
@@ -84,7 +84,7 @@ export class Slots implements SearchedFleet {
   /** By partition, the holders whose turn has come while their partition had its share. */
   readonly #deferred = new Map<number, Set<SlotHolder>>()
   readonly #queues: Readonly<Record<SlotQueue, Set<SlotHolder>>> = {
-    turn: new Set(),
+    ordinary: new Set(),
     suspect: new Set(),
     retry: new Set(),
     stuck: new Set(),
@@ -99,7 +99,7 @@ export class Slots implements SearchedFleet {
   #meanBytes = 1_000_000
   #meanMethodMs = 0
   #retries = { left: retriesPerSecond, at: 0 }
-  #isTurnOfStuck = false
+  #isStuckNext = false
   #timer: Timer | undefined
 
   constructor(options: SlotsOptions) {
@@ -201,8 +201,9 @@ export class Slots implements SearchedFleet {
    * `concurrency`.
    */
   admit(holder: SlotHolder, mayPass: () => boolean): void {
-    if (this.hasRoom && (this.#isAtBound ? mayPass() : this.#queues.turn.size === 0)) return void this.#offer(holder)
-    this.#queues.turn.add(holder)
+    if (this.hasRoom && (this.#isAtBound ? mayPass() : this.#queues.ordinary.size === 0))
+      return void this.#offer(holder)
+    this.#queues.ordinary.add(holder)
     this.#new.add(holder)
   }
 
@@ -320,18 +321,18 @@ export class Slots implements SearchedFleet {
   }
 
   grant(): void {
-    const { turn, suspect, retry, stuck } = this.#queues
+    const { ordinary, suspect, retry, stuck } = this.#queues
     if (this.isQuiet) this.#options.search.noteQuiet()
     while (retry.size + stuck.size > 0 && this.#takeRetry()) {
-      this.#isTurnOfStuck = retry.size === 0 || (stuck.size > 0 && !this.#isTurnOfStuck)
-      const holder = takeFirst(this.#isTurnOfStuck ? stuck : retry)
-      if (holder !== undefined) turn.add(holder)
+      this.#isStuckNext = retry.size === 0 || (stuck.size > 0 && !this.#isStuckNext)
+      const holder = takeFirst(this.#isStuckNext ? stuck : retry)
+      if (holder !== undefined) ordinary.add(holder)
     }
     if (retry.size + stuck.size > 0) this.#grantLater()
     while (suspect.size > 0 && this.#grantsMore) takeFirst(suspect)?.resume()
     if (this.#deferred.size > 0) this.#grantDeferred()
-    while (turn.size > 0 && this.#grantsMore) {
-      const holder = takeFirst(turn)
+    while (ordinary.size > 0 && this.#grantsMore) {
+      const holder = takeFirst(ordinary)
       if (holder !== undefined) this.#offer(holder)
     }
     if (this.takesNew || this.takesCommand) this.#options.freed()

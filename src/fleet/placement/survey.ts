@@ -50,7 +50,7 @@ const floors: Means = { bytes: minByteGap, entities: 500 }
  * Only one member at a time hands entities to a given receiver, for a turn of this many 5 s ticks. A move takes two
  * ticks to show in the receiver's published load, so a turn of three lets the next member see its predecessor's move.
  */
-export const ticksPerTurn = 3
+export const ticksPerRound = 3
 
 export function surveyOf(view: FleetView, wallNow: number, isOut: (member: MemberId) => boolean): LoadSurvey {
   const joined = joinedIn(view, { isOut }).toSorted((a, b) => (a.session < b.session ? -1 : 1))
@@ -109,8 +109,8 @@ export function targetsFor({ sides, wallNow }: LoadSurvey, motive: Motive, sourc
   const { sources, targets } = sides[motive]
   const rank = sources.indexOf(source)
   if (rank < 0) return []
-  const turn = Math.floor(wallNow / (ticksPerTurn * tickMs)) % sources.length
-  const first = (rank - turn + sources.length) % sources.length
+  const round = Math.floor(wallNow / (ticksPerRound * tickMs)) % sources.length
+  const first = (rank - round + sources.length) % sources.length
   const count = Math.ceil((targets.length - first) / sources.length)
   return Array.from({ length: count }, (_, nth) => targets[first + nth * sources.length]).filter(
     (one) => one !== undefined,

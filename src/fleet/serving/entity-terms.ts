@@ -210,18 +210,18 @@ export class EntityTerms<State> {
    * destination, but its handles are ended within `graceMs`. Resolves when all these terms are over; never rejects.
    */
   async handOff(moves: Iterable<Move>, options: HandoffOptions): Promise<void> {
-    const turns: Record<HandoffRank, ServedEntity<State>[]> = [[], [], []]
+    const byRank: Record<HandoffRank, ServedEntity<State>[]> = [[], [], []]
     const moveOf = new Map<ServedEntity<State>, Move>()
     for (const move of moves) {
       const served = this.get(move.entity)
       if (served !== undefined) {
-        turns[turnOf(served)].push(served)
+        byRank[handoffRankOf(served)].push(served)
         moveOf.set(served, move)
       }
       const pause = this.#slices.pause(costs.look)
       if (pause !== undefined) await pause
     }
-    await this.#moveInOrder(turns[0].concat(turns[1], turns[2]), (served) => moveOf.get(served), options)
+    await this.#moveInOrder(byRank[0].concat(byRank[1], byRank[2]), (served) => moveOf.get(served), options)
   }
 
   async #moveInOrder(
@@ -237,7 +237,7 @@ export class EntityTerms<State> {
     this.#handoffs.add(handoff)
     for (const [index, served] of moving.entries()) {
       const move = moveOf(served, index)
-      const pause = this.#turnFor(served)
+      const pause = this.#permitFor(served)
       if (pause !== undefined) await pause
       if (move === undefined || move.isWanted?.() === false || served.isEnding) void rows.arrive()
       else served.end({ why, handoff: { to: move.to, reason, rows, finishes: this.#finishes } })
@@ -269,20 +269,20 @@ export class EntityTerms<State> {
     this.#isLeaving = true
     // Each move is built at its turn. Building all first would use up much of the time, with 300,000 entities.
     const end = async (isWanted: (phase: Phase) => boolean): Promise<void> => {
-      const turns: Record<HandoffRank, ServedEntity<State>[]> = [[], [], []]
+      const byRank: Record<HandoffRank, ServedEntity<State>[]> = [[], [], []]
       for (const served of this.values()) {
-        if (isWanted(served.phase)) turns[turnOf(served)].push(served)
+        if (isWanted(served.phase)) byRank[handoffRankOf(served)].push(served)
         const pause = this.#slices.pause(costs.look)
         if (pause !== undefined) await pause
       }
-      const [unserved, used] = [turns[0].length, turns[1].length]
+      const [unserved, used] = [byRank[0].length, byRank[1].length]
       const moveOf = (served: ServedEntity<State>, index: number): Omit<Move, 'entity'> => {
         const wasInUse = served.isInUse || (index >= unserved && index < unserved + used)
         // `to` runs later, when the row is written, and reads `isInUse` again. An entity that was opened in between
         // thus gets a successor too. If it were released instead, its caller would have to wait for a new claim.
         return { to: () => successorOf(served.name, wasInUse || served.isInUse) }
       }
-      await this.#moveInOrder(turns[0].concat(turns[1], turns[2]), moveOf, { reason: 'drain', graceMs })
+      await this.#moveInOrder(byRank[0].concat(byRank[1], byRank[2]), moveOf, { reason: 'drain', graceMs })
     }
     // Gives away the entities that this member owns but has not started. These appear during a leave when another
     // member hands one over, or when the write of a handoff from this member fails.
@@ -314,7 +314,7 @@ export class EntityTerms<State> {
     await this.#losing
   }
 
-  #turnFor({ phase }: ServedEntity<State>): Promise<void> | undefined {
+  #permitFor({ phase }: ServedEntity<State>): Promise<void> | undefined {
     if (phase === 'serving') return this.#finishes.run(async () => undefined)
     return phase === 'dormant' ? this.#endings.pause() : this.#slices.pause(costs.term)
   }
@@ -468,7 +468,7 @@ type HandoffRank = 0 | 1 | 2
 
 // Sort key for a handoff, lowest first. Entities that are not being served need not wait for a turn. Entities in use
 // come before idle ones, because their callers need time to close their handles.
-function turnOf({ phase, isInUse }: Pick<ServedEntity<unknown>, 'phase' | 'isInUse'>): HandoffRank {
+function handoffRankOf({ phase, isInUse }: Pick<ServedEntity<unknown>, 'phase' | 'isInUse'>): HandoffRank {
   if (phase !== 'serving') return 0
   return isInUse ? 1 : 2
 }

@@ -1,7 +1,7 @@
 /** Gates that keep work on very many entities from blocking the event loop, or from running ahead of the log. */
 
 import { Notifier } from '../../base/notifier.js'
-import { nextTurnOf, type Runtime } from '../../base/runtime.js'
+import { type Runtime, yieldToEventLoop } from '../../base/runtime.js'
 
 export interface Gate {
   /** Returns undefined if the next step may run now. Otherwise the caller must await the promise first. */
@@ -37,7 +37,7 @@ export class Slices implements Gate {
   #begin(now: number): void {
     this.#cost = 0
     this.#endsAt = now + sliceMs
-    this.#next = nextTurnOf(this.#runtime).then(() => {
+    this.#next = yieldToEventLoop(this.#runtime).then(() => {
       this.#next = undefined
     })
   }

@@ -7,7 +7,7 @@ import type { Gate } from './gates.js'
 
 const sideBySide = 16
 /** A call that has run this long no longer counts towards the limit, so hung calls cannot block the queue. */
-const longestTurnMs = 5_000
+const longestCallMs = 5_000
 // After its `finish`, an entity waits at most this long for the other entities of the handoff, so that their rows are
 // written in one transaction. The wait is short because nobody serves the entity meanwhile.
 const longestBarrierMs = 100
@@ -30,7 +30,7 @@ export class Throttle {
 
   constructor(runtime: Runtime, gate: Gate) {
     this.#gate = gate
-    this.#overdue = new ExpiryList(runtime, longestTurnMs, (turn) => this.#end(turn))
+    this.#overdue = new ExpiryList(runtime, longestCallMs, (call) => this.#end(call))
   }
 
   get isFull(): boolean {
@@ -39,10 +39,10 @@ export class Throttle {
 
   /** Queues `begin`, which must not reject. Unlike `run` it creates no promise, so queueing thousands is cheap. */
   add(begin: () => Promise<unknown>): void {
-    const turn = { begin, next: undefined }
-    if (this.#last === undefined) this.#first = turn
-    else this.#last.next = turn
-    this.#last = turn
+    const call = { begin, next: undefined }
+    if (this.#last === undefined) this.#first = call
+    else this.#last.next = call
+    this.#last = call
     this.#admit()
   }
 
@@ -54,7 +54,7 @@ export class Throttle {
   clear(): void {
     this.#isCleared = true
     this.#overdue.clear()
-    for (const turn of [...this.#running]) this.#end(turn)
+    for (const call of [...this.#running]) this.#end(call)
   }
 
   #admit(): void {
@@ -72,24 +72,24 @@ export class Throttle {
     this.#admit()
   }
 
-  #begin(turn: QueuedTask): void {
-    this.#first = turn.next
-    turn.next = undefined
+  #begin(call: QueuedTask): void {
+    this.#first = call.next
+    call.next = undefined
     if (this.#first === undefined) this.#last = undefined
-    this.#running.add(turn)
-    this.#overdue.add(turn)
-    void this.#take(turn)
+    this.#running.add(call)
+    this.#overdue.add(call)
+    void this.#take(call)
   }
 
-  async #take(turn: QueuedTask): Promise<void> {
+  async #take(call: QueuedTask): Promise<void> {
     await Promise.resolve()
-    await turn.begin()
-    this.#end(turn)
+    await call.begin()
+    this.#end(call)
   }
 
-  #end(turn: QueuedTask): void {
-    this.#overdue.delete(turn)
-    if (this.#running.delete(turn)) this.#admit()
+  #end(call: QueuedTask): void {
+    this.#overdue.delete(call)
+    if (this.#running.delete(call)) this.#admit()
     if (this.#isCleared && this.#running.size === 0) this.#overdue.clear()
   }
 }

@@ -64,6 +64,6 @@ function replacedBy(
 /** Nobody knows which old member stops next. Taking turns leaves equally little to read, whichever it is. */
 function someOfEach(lists: readonly (readonly number[])[]): readonly number[] {
   const longest = Math.max(0, ...lists.map(({ length }) => length))
-  const turns = Array.from({ length: longest }, (_, turn) => lists.flatMap((list) => list[turn] ?? []))
-  return [...new Set(turns.flat())].slice(0, maxShares * longest)
+  const rounds = Array.from({ length: longest }, (_, round) => lists.flatMap((list) => list[round] ?? []))
+  return [...new Set(rounds.flat())].slice(0, maxShares * longest)
 }

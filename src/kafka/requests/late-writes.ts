@@ -32,20 +32,20 @@ export function raiseEpoch(
   const notRaised = (cause?: unknown): Error => new LookupFailure(`Timed out fencing producer '${id}'`, cause)
   let outcome: MintOutcome | undefined
   return retry(runtime, deadline, repeatLookups, async () => {
-    const turn = await minting.takeTurn(id, 'seal', deadline)
+    const lock = await minting.takeLock(id, 'seal', deadline)
     try {
-      const limitMs = Math.max(freshLookupMs, 2 * (turn.fastestLookupMs ?? 0))
+      const limitMs = Math.max(freshLookupMs, 2 * (lock.fastestLookupMs ?? 0))
       const askedAt = instantOf(runtime)
-      const { found, state, producerId, producerEpoch } = await turn.describeTransaction(deadline)
+      const { found, state, producerId, producerEpoch } = await lock.describeTransaction(deadline)
       // A mint that was answered 15 or 16 may have raised the epoch all the same.
       if (!found || producerId !== pair.producerId || producerEpoch !== pair.producerEpoch) return outcome
       const isStale = longestSince(runtime, askedAt) > limitMs
       if (isStale || state.startsWith('Prepare') || isPast(runtime, deadline)) throw notRaised()
-      outcome = await turn.mint(transactionTimeoutMs, coordinators.requestDeadline(deadline), pair)
+      outcome = await lock.mint(transactionTimeoutMs, coordinators.requestDeadline(deadline), pair)
       if (outcome.kind === 'failed' && !outcome.unknown) throw notRaised(outcome.cause)
       return outcome
     } finally {
-      turn.release()
+      lock.release()
     }
   })
 }

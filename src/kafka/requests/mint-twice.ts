@@ -6,7 +6,7 @@
  */
 import type { Coordinators } from './coordinator.js'
 import type { Deadline } from './deadline.js'
-import { type Minting, type MintTurn, mintExpecting, type ProducerPair } from './mint.js'
+import { type Minting, type MintLock, mintExpecting, type ProducerPair } from './mint.js'
 
 export type Minted =
   | { readonly kind: 'minted'; readonly pair: ProducerPair }
@@ -23,14 +23,14 @@ export type Minted =
  */
 export async function mintTwice(
   { coordinators, minting }: { readonly coordinators: Coordinators; readonly minting: Minting },
-  turn: MintTurn,
+  lock: MintLock,
   role: string,
   transactionTimeoutMs: number,
   deadline: Deadline,
   secondDeadline: () => Deadline,
   isEnough: (pair: ProducerPair) => boolean = () => false,
 ): Promise<Minted> {
-  const first = await turn.mint(transactionTimeoutMs, coordinators.requestDeadline(deadline))
+  const first = await lock.mint(transactionTimeoutMs, coordinators.requestDeadline(deadline))
   if (first.kind === 'repeat-lookup') return { kind: 'busy' }
   if (first.kind === 'failed') return { kind: 'failed', cause: first.cause }
   minting.unusedPairs.set(role, first.pair)

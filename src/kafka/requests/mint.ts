@@ -46,20 +46,20 @@ export type MintOutcome =
   | { readonly kind: 'failed'; readonly unknown: boolean; readonly cause: unknown }
 
 /** Seals go before challenges in the queue for a turn. */
-export type TurnPriority = 'seal' | 'challenge'
+export type LockPriority = 'seal' | 'challenge'
 
 /** The operation that `UNAUTHORIZED` names if the caller has no permission on the id. WRITE includes DESCRIBE. */
 type NeededPermission = 'Describe' | 'Write'
 
-interface TurnWaiter {
-  readonly priority: TurnPriority
-  readonly turn: Waiting<void>
+interface LockWaiter {
+  readonly priority: LockPriority
+  readonly lock: Waiting<void>
   readonly prepare: () => void
 }
 
-interface TurnQueue {
+interface LockQueue {
   taken: boolean
-  readonly waiting: TurnWaiter[]
+  readonly waiting: LockWaiter[]
   fastestLookupMs: number | undefined
 }
 
@@ -78,7 +78,7 @@ export class Minting {
    */
   readonly unusedPairs: Map<string, ProducerPair> = new Map()
   readonly #cluster: ClusterParts
-  readonly #queues = new Map<number, TurnQueue>()
+  readonly #queues = new Map<number, LockQueue>()
 
   constructor(cluster: ClusterParts) {
     this.#cluster = cluster
@@ -96,19 +96,19 @@ export class Minting {
    * Waits for the `mint` channel of the role's coordinator. The caller must `release()` the turn. `prepare` is called
    * when the turn before this one sends its mint and is nearly over: start there what needs no turn.
    */
-  async takeTurn(
+  async takeLock(
     role: string,
-    priority: TurnPriority,
+    priority: LockPriority,
     deadline: Deadline,
     prepare: () => void = () => {},
     permission: NeededPermission = 'Write',
-  ): Promise<MintTurn> {
+  ): Promise<MintLock> {
     const node = await this.#coordinatorOf(role, permission, deadline)
     deadline.signal?.throwIfAborted()
     const queue = entryOf(this.#queues, node.id, () => ({ taken: false, waiting: [], fastestLookupMs: undefined }))
     if (queue.taken) await this.#wait(queue, priority, deadline, prepare)
     else queue.taken = true
-    return new MintTurn(this.#cluster, role, node, queue, () => this.#passOn(queue))
+    return new MintLock(this.#cluster, role, node, queue, () => this.#passOn(queue))
   }
 
   /**
@@ -122,8 +122,8 @@ export class Minting {
     permission: NeededPermission = 'Describe',
   ): Promise<TransactionLookup> {
     return await retry(this.#cluster.runtime, deadline, repeatLookups, async () => {
-      const turn = await this.takeTurn(role, 'challenge', deadline, undefined, permission)
-      return await turn.describeTransaction(deadline).finally(() => turn.release())
+      const lock = await this.takeLock(role, 'challenge', deadline, undefined, permission)
+      return await lock.describeTransaction(deadline).finally(() => lock.release())
     })
   }
 
@@ -132,15 +132,15 @@ export class Minting {
     return this.#cluster.coordinators.find(transactionKey(role), attempted, deadline)
   }
 
-  async #wait(queue: TurnQueue, priority: TurnPriority, deadline: Deadline, prepare: () => void): Promise<void> {
+  async #wait(queue: LockQueue, priority: LockPriority, deadline: Deadline, prepare: () => void): Promise<void> {
     const late = (): Error =>
       new LookupFailure('Timed out behind other requests to the transaction coordinator; try again')
-    const waiter: TurnWaiter = { priority, turn: waitWithin(this.#cluster.runtime, deadline, late), prepare }
+    const waiter: LockWaiter = { priority, lock: waitWithin(this.#cluster.runtime, deadline, late), prepare }
     const firstChallenge = queue.waiting.findIndex((other) => other.priority === 'challenge')
     if (priority === 'seal' && firstChallenge >= 0) queue.waiting.splice(firstChallenge, 0, waiter)
     else queue.waiting.push(waiter)
     try {
-      await waiter.turn.ended
+      await waiter.lock.ended
     } catch (error) {
       const place = queue.waiting.indexOf(waiter)
       if (place >= 0) queue.waiting.splice(place, 1)
@@ -150,10 +150,10 @@ export class Minting {
     }
   }
 
-  #passOn(queue: TurnQueue): void {
+  #passOn(queue: LockQueue): void {
     const next = queue.waiting.shift()
     if (next === undefined) queue.taken = false
-    else next.turn.resolve()
+    else next.lock.resolve()
   }
 }
 
@@ -174,14 +174,14 @@ export const repeatLookups: RetryRules = {
 }
 
 /** Exclusive use of a broker's `mint` channel until it is released. */
-export class MintTurn {
+export class MintLock {
   readonly #cluster: ClusterParts
   readonly #role: string
   readonly #node: Node
-  readonly #queue: TurnQueue
+  readonly #queue: LockQueue
   #release: (() => void) | undefined
 
-  constructor(cluster: ClusterParts, role: string, node: Node, queue: TurnQueue, release: () => void) {
+  constructor(cluster: ClusterParts, role: string, node: Node, queue: LockQueue, release: () => void) {
     this.#cluster = cluster
     this.#role = role
     this.#node = node

@@ -32,7 +32,7 @@ export class StoreTable {
   readonly #writer: StoreWriter
   readonly #swaps: Swaps
   /** By `rowName`, the promise of each row's last pending change. The next change of that row waits for it. */
-  readonly #turns = new Map<string, Promise<unknown>>()
+  readonly #lastChanges = new Map<string, Promise<unknown>>()
   #changes = 0
   #pause: Promise<void> | undefined
   #lastRead: Promise<unknown> = Promise.resolve()
@@ -96,14 +96,14 @@ export class StoreTable {
       }
     }
     const run = () => this.#repeat(deadline, decideAndSwap)
-    const turn = this.#turns.get(name)?.then(run, run) ?? run()
-    this.#turns.set(name, turn)
+    const pending = this.#lastChanges.get(name)?.then(run, run) ?? run()
+    this.#lastChanges.set(name, pending)
     this.#changes += 1
     try {
-      return await turn
+      return await pending
     } finally {
       this.#changes -= 1
-      if (this.#turns.get(name) === turn) this.#turns.delete(name)
+      if (this.#lastChanges.get(name) === pending) this.#lastChanges.delete(name)
     }
   }
 

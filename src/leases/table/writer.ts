@@ -14,7 +14,7 @@ import type { Deadline } from '../../kafka/requests/deadline.js'
 import { isUnknownTopic, refusalError } from '../../kafka/requests/error-table.js'
 import { OperatingFailure, transportError } from '../../kafka/requests/failures.js'
 import { abortHanging } from '../../kafka/requests/hanging.js'
-import type { MintTurn, TransactionLookup } from '../../kafka/requests/mint.js'
+import type { MintLock, TransactionLookup } from '../../kafka/requests/mint.js'
 import { mintTwice } from '../../kafka/requests/mint-twice.js'
 import type { ProducedRecord } from '../../kafka/requests/record-types.js'
 import { type ProducerEpoch, producerEpoch, Transaction, TransactionFailure } from '../../kafka/requests/transaction.js'
@@ -79,7 +79,7 @@ export class StoreWriter {
     const deadline = this.deadline()
     const name = `${place.topic}-${place.partition}`
     const found = { transactionalId, topic: place.topic, partition: place.partition }
-    const isMarkerLost = await this.#afterLookup(transactionalId, deadline, async (turn, lookup) => {
+    const isMarkerLost = await this.#afterLookup(transactionalId, deadline, async (lock, lookup) => {
       if (lookup.producerId !== producerId) {
         const message = `The transaction at offset ${row.offset} of ${name} has no marker, and '${transactionalId}' no longer has its producer id; use \`kafka-transactions.sh abort\``
         throw retriableError(message)
@@ -89,7 +89,7 @@ export class StoreWriter {
       if (lookup.state !== 'Ongoing' || lookup.producerEpoch !== producerEpoch) return false
       const message = `Aborting a transaction that '${member}' has left open in the lease store; ${runbook}`
       diagnostics.warn({ transactionalId }, message)
-      await turn.mint(this.#timeoutMs, coordinators.requestDeadline(deadline))
+      await lock.mint(this.#timeoutMs, coordinators.requestDeadline(deadline))
       diagnostics.emit('healed', { ...found, cause: 'left-open' })
       return false
     })
@@ -125,8 +125,8 @@ export class StoreWriter {
   // Gets a new producer epoch, which fences earlier processes with this member id. It bumps twice, because Kafka can
   // hand out the next epoch when a transaction ends, so an earlier process may hold the result of the first bump.
   #mint(id: string, deadline: Deadline): Promise<ProducerEpoch> {
-    return this.#afterLookup(id, deadline, async (turn) => {
-      const minted = await mintTwice(this.#services, turn, id, this.#timeoutMs, deadline, () => deadline)
+    return this.#afterLookup(id, deadline, async (lock) => {
+      const minted = await mintTwice(this.#services, lock, id, this.#timeoutMs, deadline, () => deadline)
       if (minted.kind === 'minted') return producerEpoch(id, minted.pair)
       if (minted.kind === 'failed') {
         const { cause } = minted
@@ -140,13 +140,13 @@ export class StoreWriter {
   async #afterLookup<T>(
     id: string,
     deadline: Deadline,
-    act: (turn: MintTurn, lookup: TransactionLookup) => Promise<T>,
+    act: (lock: MintLock, lookup: TransactionLookup) => Promise<T>,
   ): Promise<T> {
-    const turn = await this.#services.minting.takeTurn(id, 'challenge', deadline)
+    const lock = await this.#services.minting.takeLock(id, 'challenge', deadline)
     try {
-      return await act(turn, await turn.describeTransaction(deadline))
+      return await act(lock, await lock.describeTransaction(deadline))
     } finally {
-      turn.release()
+      lock.release()
     }
   }
 

@@ -36,7 +36,7 @@ export function othersInQueue(state: RoleState | undefined, self: MemberId): rea
  * Since when the only other member of the queue has been first in line for a vacant role, in monotonic ms. That turn
  * comes at once, whatever the member's lease and stagger are. Infinity if there is no such member.
  */
-function turnOfOnlyStandby(state: RoleState | undefined, self: MemberId): number {
+function onlyStandbyFirstSince(state: RoleState | undefined, self: MemberId): number {
   const [only, ...more] = othersInQueue(state, self)
   const own = state && registrationOf(state, self)
   const lease = state?.lease
@@ -71,7 +71,7 @@ export async function findsLiveMember(
     }
   }
   const fullWaitMs = Math.max(shortestWaitMs, settings.requestTimeoutMs)
-  const missedMs = runtime.monotonicNow() - turnOfOnlyStandby(log.stateOf(role), settings.memberId)
+  const missedMs = runtime.monotonicNow() - onlyStandbyFirstSince(log.stateOf(role), settings.memberId)
   // A member that has let such a turn pass for a whole lease has already had its time.
   const waitMs = missedMs > Math.max(fullWaitMs, settings.policy.leaseMs) ? longestGapMs : fullWaitMs
   const gapMs = Math.min(longestGapMs, waitMs / queue.length)

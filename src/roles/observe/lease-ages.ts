@@ -152,9 +152,9 @@ export class LeaseAges {
     await tryGuess()
     if (!isDone()) {
       // One broker is searched at a time, because its result is a good guess for the others.
-      const turn = this.#search.then(search)
-      this.#search = turn.catch(() => undefined)
-      await turn
+      const queued = this.#search.then(search)
+      this.#search = queued.catch(() => undefined)
+      await queued
     }
     // No probe was listed, so the start may lie in the broker's future. Time has passed since the lookup, so one more
     // probe shows that.

@@ -74,7 +74,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   #leaseEndOf: LeaseEndOf | undefined
   #isDescribing = false
   readonly #news = new Notifier()
-  #turn: Promise<unknown> = Promise.resolve()
+  #lastStep: Promise<unknown> = Promise.resolve()
   #state: 'open' | 'returned' | 'failed' = 'open'
 
   constructor(
@@ -96,8 +96,8 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   }
 
   next(): Promise<IteratorResult<LeadershipStatus, undefined>> {
-    const result = this.#turn.then(() => this.#next())
-    this.#turn = result.catch(() => undefined)
+    const result = this.#lastStep.then(() => this.#next())
+    this.#lastStep = result.catch(() => undefined)
     return result
   }
 

@@ -59,7 +59,7 @@ export async function mintUntilResponse(
   const { runtime } = services
   let busySince: number | undefined
   for (let failures = 0, busy = 0; ; ) {
-    const { minted, lookup } = await mintInTurn(services, role, deadline)
+    const { minted, lookup } = await mintUnderLock(services, role, deadline)
     if (minted.kind === 'minted') return minted.pair
     if (minted.kind === 'overtaken') return undefined
     let delayMs: number
@@ -81,25 +81,25 @@ export async function mintUntilResponse(
 }
 
 /** Takes a turn for each attempt: other roles wait for the same broker, and the coordinator may move. */
-async function mintInTurn(
+async function mintUnderLock(
   services: Services,
   role: Role,
   deadline: Deadline,
 ): Promise<{ readonly minted: Minted; readonly lookup?: TransactionLookup }> {
-  const turn = await services.minting.takeTurn(role, 'challenge', deadline)
+  const lock = await services.minting.takeLock(role, 'challenge', deadline)
   try {
-    const lookup = await turn.describeTransaction(deadline)
+    const lookup = await lock.describeTransaction(deadline)
     if (isBeingFinished(lookup)) return { minted: { kind: 'busy' }, lookup }
     deadline.signal?.throwIfAborted()
     const { transactionTimeoutMs } = services.settings.policy
     return {
-      minted: await mintTwice(services, turn, role, transactionTimeoutMs, deadline, () => untilVacant(services)),
+      minted: await mintTwice(services, lock, role, transactionTimeoutMs, deadline, () => untilVacant(services)),
     }
   } catch (error) {
     if (!(error instanceof LookupFailure)) throw error
     return { minted: { kind: 'failed', cause: error } }
   } finally {
-    turn.release()
+    lock.release()
   }
 }
 

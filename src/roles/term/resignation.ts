@@ -23,11 +23,11 @@ export async function seal(
 ): Promise<ProducerPair | undefined> {
   // While a transaction is open, transaction version 0 answers the seal as if somebody else had minted.
   await abortStrayTransaction(cluster, epoch, deadline)
-  const turn = await minting.takeTurn(role, 'seal', deadline)
+  const lock = await minting.takeLock(role, 'seal', deadline)
   try {
     return await mintExpecting(coordinators, role, token, policy.transactionTimeoutMs, deadline)
   } finally {
-    turn.release()
+    lock.release()
   }
 }
 

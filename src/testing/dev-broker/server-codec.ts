@@ -85,7 +85,7 @@ export function relayedApi<A extends ServedName>(codec: RelayedCodec<A>): Served
 }
 
 /** Serves the parts of a request one after the other. */
-export async function inTurn<Part, Reply>(
+export async function inSequence<Part, Reply>(
   parts: readonly Part[],
   serve: (part: Part) => Promise<Reply>,
 ): Promise<Reply[]> {

@@ -9,7 +9,7 @@ import { adapted } from './adapted-requests.js'
 import { failure, MemoryChannel, type MemoryConnectionOptions, type Passage } from './channel.js'
 import type { ServingCluster } from './served.js'
 
-const offsetsPerTurn = 10_000n
+const offsetsPerTick = 10_000n
 
 /**
  * A client's network to the brokers: whole, cut (connections break) or silent (nothing arrives, and no error is
@@ -179,6 +179,6 @@ class LinkConnection extends MemoryConnection {
 
 function isFarBehind({ partitions }: ApiResponse<'Fetch'>): boolean {
   return partitions.some(
-    ({ batches, highWatermark }) => highWatermark - (batches.at(-1)?.lastOffset ?? highWatermark) > offsetsPerTurn,
+    ({ batches, highWatermark }) => highWatermark - (batches.at(-1)?.lastOffset ?? highWatermark) > offsetsPerTick,
   )
 }

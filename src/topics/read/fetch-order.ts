@@ -10,17 +10,17 @@ import type { FetchTarget } from './long-poll.js'
 /** In one of so many Fetches the first reads go first, so that busy partitions cannot starve them. */
 const firstReadsEvery = 4
 
-export function inFetchOrder(targets: readonly FetchTarget[], turn: number): readonly FetchTarget[] {
+export function inFetchOrder(targets: readonly FetchTarget[], round: number): readonly FetchTarget[] {
   const current = targets.filter(({ tailed }) => tailed.reading === undefined)
-  if (current.length === targets.length) return rotated(current, turn)
+  if (current.length === targets.length) return rotated(current, round)
   const reading = targets.filter(({ tailed }) => tailed.reading !== undefined).sort(byUrgency)
   // The turns that the first reads take do not count, or some partitions would never be at the front.
-  const others = rotated(current, turn - Math.floor(turn / firstReadsEvery))
-  return turn % firstReadsEvery === 0 ? [...reading, ...others] : [...others, ...reading]
+  const others = rotated(current, round - Math.floor(round / firstReadsEvery))
+  return round % firstReadsEvery === 0 ? [...reading, ...others] : [...others, ...reading]
 }
 
-function rotated(targets: readonly FetchTarget[], turn: number): readonly FetchTarget[] {
-  return [...targets.slice(turn % targets.length), ...targets.slice(0, turn % targets.length)]
+function rotated(targets: readonly FetchTarget[], round: number): readonly FetchTarget[] {
+  return [...targets.slice(round % targets.length), ...targets.slice(0, round % targets.length)]
 }
 
 function byUrgency(a: FetchTarget, b: FetchTarget): number {

@@ -127,7 +127,7 @@ export function noteHighWatermark(tailed: TailedPartition, end: bigint): void {
  * A read that waits for its turn holds no record whose tombstone it could miss, so that wait does not count as its
  * time.
  */
-export function noteTurn({ reading, lastResponseAt }: TailedPartition, hasBatches: boolean): void {
+export function noteSkippedFetch({ reading, lastResponseAt }: TailedPartition, hasBatches: boolean): void {
   if (reading === undefined) return
   reading.hasBatches ||= hasBatches
   if (!reading.hasBatches) reading.startedAt = lastResponseAt

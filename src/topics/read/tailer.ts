@@ -46,7 +46,7 @@ import {
   failWaiters,
   hasReached,
   noteHighWatermark,
-  noteTurn,
+  noteSkippedFetch,
   type PartitionReader,
   type ReadFromEarliest,
   type TailedPartition,
@@ -447,8 +447,8 @@ export class Tailer {
   }
 
   async #run(poll: LongPoll): Promise<void> {
-    for (let turn = 1; !this.#closed.signal.aborted; turn++) {
-      const targets = inFetchOrder(this.#targetsOf(poll.node), turn)
+    for (let round = 1; !this.#closed.signal.aborted; round++) {
+      const targets = inFetchOrder(this.#targetsOf(poll.node), round)
       if (targets.length === 0) break
       const asked = new Map<number, bigint>()
       for (const { tailed, position } of targets) asked.set(tailed.partition, position)
@@ -616,7 +616,7 @@ export class Tailer {
         tailed.lastResponseAt = instantOf(runtime)
         tailed.attempts = 0
         tailed.lastError = undefined
-        noteTurn(tailed, reply.batches.length > 0)
+        noteSkippedFetch(tailed, reply.batches.length > 0)
         if (reply.highWatermark > tailed.holesEnd && hasHoles(tailed.position, reply.batches))
           tailed.holesEnd = reply.highWatermark
         this.#apply(tailed, reply, now)

@@ -1,5 +1,5 @@
 /** Reads a backlog for `memory.live.test.ts`, and reports the memory that this took. It needs `--expose-gc`. */
-import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
+import { setTimeout as delay, setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { deferred } from '../../../src/base/deferred.js'
 import { type Batch, Fleet, type Shard } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
@@ -82,7 +82,7 @@ if (scene === 'table') {
     if (counted(messages.length) && scene === 'slow loop') await delay(250)
   }
 }
-await nextTurn()
+await yieldToEventLoop()
 const keptMb = liveMb() - beforeMb
 const buffersMb = (process.memoryUsage().arrayBuffers - buffersBefore) / 1e6
 const use: MemoryUse = { peakMb, keptMb, buffersMb, count: count + table.size }

@@ -1,5 +1,5 @@
 /** Which entity the event loop's time is charged to. The callbacks are real, and only the test moves the clock. */
-import { setImmediate as nextTurn } from 'node:timers/promises'
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import fc from 'fast-check'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { isLoopWatched, uncharged } from '../../../src/base/loop-time.js'
@@ -19,14 +19,14 @@ beforeEach(() => {
 })
 
 async function charged(): Promise<Record<string, number>> {
-  await nextTurn()
+  await yieldToEventLoop()
   return Object.fromEntries([...traffic.take()].flatMap(([name, { loopMs }]) => (loopMs > 0 ? [[name, loopMs]] : [])))
 }
 
 const waits = {
   promise: () => Promise.resolve(),
   tick: () => new Promise((resolve) => process.nextTick(resolve)),
-  immediate: () => nextTurn(),
+  immediate: () => yieldToEventLoop(),
   timer: () => new Promise((resolve) => setTimeout(resolve, 1)),
 }
 
@@ -39,7 +39,7 @@ test('calls that overlap are charged what they compute, wherever they wait', asy
       const computed: Record<string, number> = {}
       await Promise.all(
         calls.map(async ({ entity, steps }) => {
-          await nextTurn()
+          await yieldToEventLoop()
           if (entity !== undefined) traffic.workFor(entity)
           for (const { wait, ms } of steps) {
             now += ms
@@ -55,14 +55,14 @@ test('calls that overlap are charged what they compute, wherever they wait', asy
 
 test('a callback that works for several entities in turn is divided, and shared work is left out', async () => {
   traffic.timeLoop(true)
-  await nextTurn()
+  await yieldToEventLoop()
   now += 1
   traffic.workFor('first')
   now += 2
   traffic.workFor('second')
   now += 4
   await uncharged(async () => {
-    await nextTurn()
+    await yieldToEventLoop()
     now += 8
   })
   now += 16
@@ -72,7 +72,7 @@ test('a callback that works for several entities in turn is divided, and shared 
 test("an interval that `start` has set is its entity's, although the loop is timed only later", async () => {
   let tick = (): void => undefined
   const interval = await traffic.starting('ticking', async () => {
-    await nextTurn()
+    await yieldToEventLoop()
     return setInterval(() => tick(), 1)
   })
   onTestFinished(() => clearInterval(interval))

@@ -30,8 +30,8 @@ describe('a plain mint', () => {
   test('is sent once and synchronously, with producer id and epoch -1, only if the channel is idle', async () => {
     const { connection, minting } = world()
     connection.next('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })
-    const turn = await minting.takeTurn(role, 'challenge', deadline)
-    const minted = turn.mint(30_000, 5_000)
+    const lock = await minting.takeLock(role, 'challenge', deadline)
+    const minted = lock.mint(30_000, 5_000)
     expect(connection.of('InitProducerId')).toHaveLength(1)
     expect(await minted).toEqual({ kind: 'minted', pair: { producerId: 7n, producerEpoch: 4 } })
     expect(connection.of('InitProducerId')[0]).toMatchObject({
@@ -51,8 +51,8 @@ describe('a plain mint', () => {
   ] as const)('is never repeated after %s', async (_name, step, outcome) => {
     const { connection, minting, runtime } = world()
     connection.next('InitProducerId', step)
-    const turn = await minting.takeTurn(role, 'challenge', deadline)
-    const minted = watched(turn.mint(30_000, 5_000))
+    const lock = await minting.takeLock(role, 'challenge', deadline)
+    const minted = watched(lock.mint(30_000, 5_000))
     await runtime.advance(10_000)
     expect(minted.now().value).toMatchObject(outcome)
     expect(connection.of('InitProducerId')).toHaveLength(1)
@@ -61,9 +61,9 @@ describe('a plain mint', () => {
   test('is not sent while the channel has a request in flight', async () => {
     const { connection, minting, runtime } = world()
     connection.next('DescribeTransactions', 'silent')
-    const turn = await minting.takeTurn(role, 'challenge', deadline)
-    const described = watched(turn.describeTransaction(deadline))
-    expect(await turn.mint(30_000, 5_000)).toMatchObject({ kind: 'failed', unknown: false })
+    const lock = await minting.takeLock(role, 'challenge', deadline)
+    const described = watched(lock.describeTransaction(deadline))
+    expect(await lock.mint(30_000, 5_000)).toMatchObject({ kind: 'failed', unknown: false })
     expect(connection.of('InitProducerId')).toEqual([])
     await runtime.advance(requestTimeoutMs)
     expect(described.now().error).toBeInstanceOf(LookupFailure)
@@ -75,16 +75,16 @@ describe('a plain mint', () => {
   ])('turns error %d into %s', async (errorCode, code) => {
     const { connection, minting } = world()
     connection.next('InitProducerId', { errorCode, producerId: -1n, producerEpoch: -1 })
-    const turn = await minting.takeTurn(role, 'challenge', deadline)
-    await expect(turn.mint(30_000, 5_000)).rejects.toMatchObject({ code })
+    const lock = await minting.takeLock(role, 'challenge', deadline)
+    await expect(lock.mint(30_000, 5_000)).rejects.toMatchObject({ code })
   })
 
   test('names the request and the error of a refusal that may pass', async () => {
     const { connection, minting } = world()
     connection.next('InitProducerId', { errorCode: 14, producerId: -1n, producerEpoch: -1 })
-    const turn = await minting.takeTurn(role, 'challenge', deadline)
+    const lock = await minting.takeLock(role, 'challenge', deadline)
     const message = expect.stringMatching(/InitProducerId.*COORDINATOR_LOAD_IN_PROGRESS/)
-    expect(await turn.mint(30_000, 5_000)).toMatchObject({ cause: { message } })
+    expect(await lock.mint(30_000, 5_000)).toMatchObject({ cause: { message } })
   })
 })
 
@@ -174,13 +174,13 @@ describe('a lookup', () => {
 describe('turns on the mint channel', () => {
   test('are taken one at a time, seals before challenges, each kind in order', async () => {
     const { minting, runtime } = world()
-    const first = await minting.takeTurn(role, 'challenge', deadline)
+    const first = await minting.takeLock(role, 'challenge', deadline)
     const order: string[] = []
     const wait = (name: string, priority: 'seal' | 'challenge'): void => {
-      void minting.takeTurn(role, priority, deadline).then((turn) => {
+      void minting.takeLock(role, priority, deadline).then((lock) => {
         order.push(name)
-        turn.release()
-        turn.release()
+        lock.release()
+        lock.release()
       })
     }
     wait('challenge 1', 'challenge')
@@ -200,8 +200,8 @@ describe('turns on the mint channel', () => {
     const { connection, minting, runtime } = world()
     connection.always('InitProducerId', { errorCode: 0, ...pair })
     const prepared: string[] = []
-    const wait = (name: string) => watched(minting.takeTurn(role, 'challenge', deadline, () => prepared.push(name)))
-    const first = await minting.takeTurn(role, 'challenge', deadline, () => prepared.push('nobody is in front'))
+    const wait = (name: string) => watched(minting.takeLock(role, 'challenge', deadline, () => prepared.push(name)))
+    const first = await minting.takeLock(role, 'challenge', deadline, () => prepared.push('nobody is in front'))
     const second = wait('second')
     wait('third')
     await runtime.advance(1)
@@ -216,9 +216,9 @@ describe('turns on the mint channel', () => {
 
   test('time out at the deadline, and the next waiter is served', async () => {
     const { minting, runtime } = world()
-    const first = await minting.takeTurn(role, 'challenge', deadline)
-    const late = watched(minting.takeTurn(role, 'challenge', { expiresAt: runtime.monotonicNow() + 100 }))
-    const next = watched(minting.takeTurn(role, 'challenge', deadline))
+    const first = await minting.takeLock(role, 'challenge', deadline)
+    const late = watched(minting.takeLock(role, 'challenge', { expiresAt: runtime.monotonicNow() + 100 }))
+    const next = watched(minting.takeLock(role, 'challenge', deadline))
     await runtime.advance(200)
     expect(late.now().error).toBeInstanceOf(LookupFailure)
     first.release()
@@ -228,13 +228,13 @@ describe('turns on the mint channel', () => {
 
   test('reject a waiter whose signal aborts before or during the wait', async () => {
     const { minting, runtime } = world()
-    await minting.takeTurn(role, 'challenge', deadline)
+    await minting.takeLock(role, 'challenge', deadline)
     const abort = new AbortController()
     const reason = new Error('enough')
-    const waiting = watched(minting.takeTurn(role, 'challenge', { ...deadline, signal: abort.signal }))
+    const waiting = watched(minting.takeLock(role, 'challenge', { ...deadline, signal: abort.signal }))
     await runtime.advance(1)
     abort.abort(reason)
-    const later = watched(minting.takeTurn(role, 'challenge', { ...deadline, signal: abort.signal }))
+    const later = watched(minting.takeLock(role, 'challenge', { ...deadline, signal: abort.signal }))
     await runtime.advance(1)
     expect(waiting.now().error).toBe(reason)
     expect(later.now().error).toBe(reason)
@@ -248,17 +248,17 @@ describe('turns on the mint channel', () => {
       errorMessage: null,
       node: request.key === role ? node : otherNode,
     }))
-    await minting.takeTurn(role, 'challenge', deadline)
-    await minting.takeTurn('another', 'challenge', deadline)
+    await minting.takeLock(role, 'challenge', deadline)
+    await minting.takeLock('another', 'challenge', deadline)
   })
 })
 
 test('a turn is passed on once, also if it is released twice just as the next waiter gives up', async () => {
   const { minting, runtime } = world()
-  const first = await minting.takeTurn(role, 'challenge', deadline)
+  const first = await minting.takeLock(role, 'challenge', deadline)
   const abort = new AbortController()
   const waiters = [{ ...deadline, signal: abort.signal }, deadline, deadline].map((one) =>
-    watched(minting.takeTurn(role, 'challenge', one)),
+    watched(minting.takeLock(role, 'challenge', one)),
   )
   await runtime.advance(1)
   abort.abort()
@@ -270,14 +270,14 @@ test('a turn is passed on once, also if it is released twice just as the next wa
 
 test('the fastest lookup of a broker is remembered until it fails', async () => {
   const { connection, minting, runtime } = world()
-  const turn = await minting.takeTurn(role, 'challenge', deadline)
+  const lock = await minting.takeLock(role, 'challenge', deadline)
   for (const ms of [30, 10, 20]) {
     connection.next('DescribeTransactions', () => sleep(runtime, ms).then(() => description()))
-    await runtime.settle(turn.describeTransaction(deadline))
+    await runtime.settle(lock.describeTransaction(deadline))
   }
-  expect(turn.fastestLookupMs).toBe(10)
+  expect(lock.fastestLookupMs).toBe(10)
   connection.next('DescribeTransactions', description({ transactionalId: 'other' }), lost)
-  await expect(turn.describeTransaction(deadline)).rejects.toThrow("does not include 'orders'")
-  await expect(turn.describeTransaction(deadline)).rejects.toThrow("'orders' did not respond: closed")
-  expect(turn.fastestLookupMs).toBeUndefined()
+  await expect(lock.describeTransaction(deadline)).rejects.toThrow("does not include 'orders'")
+  await expect(lock.describeTransaction(deadline)).rejects.toThrow("'orders' did not respond: closed")
+  expect(lock.fastestLookupMs).toBeUndefined()
 })

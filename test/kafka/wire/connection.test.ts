@@ -102,7 +102,7 @@ async function rejectedByNow(promise: Promise<unknown>): Promise<RequestFailure 
   promise.catch((error: RequestFailure) => {
     failure = error
   })
-  for (let turn = 0; turn < 3; turn += 1) await Promise.resolve()
+  for (let round = 0; round < 3; round += 1) await Promise.resolve()
   return failure
 }
 
@@ -430,7 +430,7 @@ function watchKafkajsTimers(): { readonly set: string[]; left(): Promise<string[
     set,
     left: async () => {
       // The end of a timer is told in a later turn.
-      for (let turn = 0; turn < 3; turn += 1) await new Promise((resolve) => setImmediate(resolve))
+      for (let round = 0; round < 3; round += 1) await new Promise((resolve) => setImmediate(resolve))
       return [...alive.values()]
     },
   }

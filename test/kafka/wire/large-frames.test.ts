@@ -20,8 +20,8 @@ test('frames of any size, in chunks of any size, arrive whole and in order', () 
         arrived.push(Buffer.from(frame))
       })
       let buffered = Buffer.alloc(0)
-      for (let at = 0, turn = 0; at < stream.length; turn++) {
-        const chunk = stream.subarray(at, at + (chunkLengths[turn % (chunkLengths.length + 1)] ?? 65_536))
+      for (let at = 0, round = 0; at < stream.length; round++) {
+        const chunk = stream.subarray(at, at + (chunkLengths[round % (chunkLengths.length + 1)] ?? 65_536))
         at += chunk.length
         buffered = Buffer.concat([buffered, large.take(chunk, buffered.length === 0)])
         for (let size = sizeOf(buffered); size <= buffered.length; size = sizeOf(buffered)) {

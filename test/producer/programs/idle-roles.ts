@@ -4,7 +4,7 @@ import { CoordinationClient } from '../../../src/index.js'
 
 async function bufferBytes(): Promise<number> {
   // Freed buffers take a turn to go.
-  for (let turn = 0; turn < 3; turn++) {
+  for (let round = 0; round < 3; round++) {
     await nextTurn()
     globalThis.gc?.()
   }

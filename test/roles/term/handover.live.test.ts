@@ -44,10 +44,10 @@ describeOnBothVersions('hand-over by resign', (cluster) => {
   test('tryAcquire and describe see the resignation that another client has just awaited', async () => {
     await using clients = new LiveClients(cluster().bootstrap, { topic })
     const [role, three] = [freshName('lock'), [clients.newClient(), clients.newClient(), clients.newClient()]]
-    for (let turn = 0; turn < 45; turn++) {
-      const leadership = await three[turn % 3]?.tryAcquire(role)
-      expect(await leadership?.resign(), `turn ${turn}`).toBe('resigned')
-      if (turn % 5 === 0) expect((await observer.describe(role)).state).toBe('vacant')
+    for (let round = 0; round < 45; round++) {
+      const leadership = await three[round % 3]?.tryAcquire(role)
+      expect(await leadership?.resign(), `turn ${round}`).toBe('resigned')
+      if (round % 5 === 0) expect((await observer.describe(role)).state).toBe('vacant')
     }
   })
 
@@ -114,13 +114,13 @@ describeOnBothVersions('hand-over by resign', (cluster) => {
     600_000 + count * 2_000,
   )
 
-  const turns = rounds(12, 60)
+  const passes = rounds(12, 60)
   test(
-    `${turns} times among four processes: whoever has waited longest leads`,
+    `${passes} times among four processes: whoever has waited longest leads`,
     async () => {
-      await handOver(roles.queue, members, turns)
+      await handOver(roles.queue, members, passes)
     },
-    600_000 + turns * 2_000,
+    600_000 + passes * 2_000,
   )
 
   test('a stopped process leaves no registration, and all end with exit code 0', async () => {

@@ -67,7 +67,7 @@ describeWithKafka('a term', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     expect(String(leases[0]?.offset)).toBe(term)
 
     const written = await committedRecords(bootstrap, topic)
-    expect(valuesOf(written)).toEqual(Array.from({ length: times }, (_, turn) => `leader-${turn}`))
+    expect(valuesOf(written)).toEqual(Array.from({ length: times }, (_, round) => `leader-${round}`))
     expect(done).toMatchObject({
       positions: written.map(({ offset, partition }) => ({ topic, partition, offset: offset.toString() })),
     })

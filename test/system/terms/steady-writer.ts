@@ -107,22 +107,22 @@ export class SteadyWriter {
       term.endedBy = leadership.signal.reason
       term.endedAt = performance.now()
     })
-    for (let turn = 0; !leadership.signal.aborted; turn++) {
-      await this.#write(leadership, turn)
+    for (let round = 0; !leadership.signal.aborted; round++) {
+      await this.#write(leadership, round)
       for (const wait of [...this.#waits]) if (wait.holds()) wait.resolve()
       await delay(pauseMs)
     }
   }
 
-  async #write(leadership: Leadership, turn: number): Promise<void> {
-    const value = `${this.role} ${leadership.term} ${turn}`
+  async #write(leadership: Leadership, round: number): Promise<void> {
+    const value = `${this.role} ${leadership.term} ${round}`
     const record = { topic: this.topic, messages: [{ value, partition: 0 }] }
     const startedAt = performance.now()
     let outcome = 'ack'
     let offset: bigint | undefined
     let message: string | undefined
     try {
-      const [position] = await (turn % 2 === 0
+      const [position] = await (round % 2 === 0
         ? leadership.send(record)
         : leadership.transact((transaction) => transaction.send(record)))
       offset = position?.offset

@@ -14,7 +14,7 @@ import { makeTopics } from '../../../test/support/topics.js'
 import { check, shrunk } from '../durable/accounts.js'
 import type { Measure, Subject } from '../measure.js'
 import { placeOn } from '../place.js'
-import { inTurn } from '../scale.js'
+import { atIntervals } from '../scale.js'
 import { missingJava } from '../writes.js'
 import type { CopierSetup } from './copier.js'
 
@@ -61,7 +61,7 @@ function subject(name: string, start: (setup: Setup) => Child | Promise<Child>):
       }
       async function delaysOf(length: number): Promise<readonly number[]> {
         const delays: number[] = []
-        const all = inTurn(Array.from({ length }), 1_000 / perSecond, async () => delays.push(await delayOfOne()))
+        const all = atIntervals(Array.from({ length }), 1_000 / perSecond, async () => delays.push(await delayOfOne()))
         const late = setTimeout(() => failed.abort(new Error('A record did not reach the output')), longestDelayMs)
         await withSignal(all, failed.signal).finally(() => clearTimeout(late))
         return delays

@@ -113,7 +113,7 @@ export class Inbox {
   readonly #openIn = new WeakMap<OpenBatch, readonly (readonly [lane: string, OpenMessage])[]>()
   /** Spares each reading of the metrics a walk over thousands of failing entities. */
   #oldest: { readonly due?: DueMessages; readonly dueAt: number } = noneDue
-  #isTurnOfTimers = false
+  #areTimersNext = false
 
   constructor(options: InboxOptions) {
     this.#options = options
@@ -411,8 +411,8 @@ export class Inbox {
 
   #takeDue(now: number): MessageRef | undefined {
     const { timers, undelayed } = this.#waiting
-    this.#isTurnOfTimers = !this.#isTurnOfTimers
-    return timers.firstDueAt <= now && (this.#isTurnOfTimers || undelayed.size === 0) ? timers.take() : undelayed.take()
+    this.#areTimersNext = !this.#areTimersNext
+    return timers.firstDueAt <= now && (this.#areTimersNext || undelayed.size === 0) ? timers.take() : undelayed.take()
   }
 
   // EndTxn is answered before the marker is written. So a sender that has moved to another member may commit a message

@@ -110,13 +110,13 @@ export class EntityReads {
     const { settings, budget } = this.#context
     const { names } = this.#storage
     try {
-      while (!budget.admits(true)) await budget.nextTurn()
+      while (!budget.admits(true)) await budget.yieldToEventLoop()
       if (read.use === undefined) return
       const committed = 'hasState' in source ? source : committedEntity(settings, names, source)
       const state = currentState(settings, names, committed.state)
       if (!(state instanceof Promise)) return read.resolve(read.use(state))
       const decoded: object = await state
-      while (!budget.admits(true)) await budget.nextTurn()
+      while (!budget.admits(true)) await budget.yieldToEventLoop()
       read.resolve(read.use?.(decoded))
     } catch (error) {
       read.reject(error)

@@ -210,7 +210,7 @@ export class EntityWrites {
     this.#isWriting = true
     while (this.#next !== undefined) {
       // The callers of the last write can then join this one. Otherwise they would alternate with those that waited.
-      await this.#context.budget.nextTurn()
+      await this.#context.budget.yieldToEventLoop()
       const write = this.#takeNext()
       if (write === undefined) break
       let isCommitted = false

@@ -6,7 +6,7 @@
  * really wait, and shrinks when they block the event loop.
  */
 import { Notifier } from '../../../base/notifier.js'
-import { nextTurnOf, type Runtime } from '../../../base/runtime.js'
+import { type Runtime, yieldToEventLoop } from '../../../base/runtime.js'
 
 /** For a loop that runs beside the entities, whose calls wait for a slice at each round trip. */
 export const shortSliceMs = 20
@@ -40,7 +40,7 @@ export class LoopBudget {
   }
 
   /** Resolves when the calls that are ready have run. Entities share it, so that their writes share a transaction. */
-  nextTurn(): Promise<void> {
+  yieldToEventLoop(): Promise<void> {
     return (this.#slice ?? this.#beginSlice()).over
   }
 
@@ -75,7 +75,7 @@ export class LoopBudget {
     await Promise.resolve()
     for (let queue = updates; updates.size + messages.size > 0; queue = queue === updates ? messages : updates) {
       for (;;) {
-        if (this.#isSliceUsed()) await this.nextTurn()
+        if (this.#isSliceUsed()) await this.yieldToEventLoop()
         else if (this.#isWindowFull()) {
           const restMs = this.#period.endsAt - this.#runtime.monotonicNow()
           const timer = this.#runtime.setTimer(Math.max(1, restMs), () => this.#roomMade.notify())
@@ -92,7 +92,7 @@ export class LoopBudget {
   }
 
   #beginSlice(): { readonly endsAt: number; readonly over: Promise<void> } {
-    const over = nextTurnOf(this.#runtime).then(() => {
+    const over = yieldToEventLoop(this.#runtime).then(() => {
       this.#slice = undefined
     })
     this.#slice = { endsAt: this.#runtime.monotonicNow() + this.#sliceMs, over }

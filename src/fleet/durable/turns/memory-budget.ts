@@ -41,7 +41,7 @@ export class MemoryBudget {
   #loads = { bytes: 0 }
   #hasLoadEnded = false
   #meanLoadBytes = 0
-  #isTurnOfHeavy = false
+  #isHeavyNext = false
   #isAdmitting = false
   #timer: Timer | undefined
 
@@ -124,7 +124,7 @@ export class MemoryBudget {
 
   #admit(): void {
     for (let demand = this.#nextDemand(); demand !== undefined; demand = this.#nextDemand()) {
-      this.#isTurnOfHeavy = demand !== 'heavy'
+      this.#isHeavyNext = demand !== 'heavy'
       takeFirst(this.#queues[demand])?.()
     }
     this.#isAdmitting = false
@@ -132,7 +132,7 @@ export class MemoryBudget {
   }
 
   #nextDemand(): Demand | undefined {
-    const order = this.#isTurnOfHeavy ? (['inner', 'heavy', 'light'] as const) : (['inner', 'light', 'heavy'] as const)
+    const order = this.#isHeavyNext ? (['inner', 'heavy', 'light'] as const) : (['inner', 'light', 'heavy'] as const)
     return order.find((demand) => this.#queues[demand].size > 0 && this.#hasRoomFor(demand))
   }
 

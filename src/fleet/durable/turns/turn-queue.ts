@@ -8,7 +8,7 @@ import { FailingCalls, isCallersDoing } from '../../../base/failing-calls.js'
 import { noteNoEffect } from '../../../base/http-errors.js'
 import { whenAborted } from '../../../base/linked-signal.js'
 import { innermostOwner, isCalledWithin, type TrackedCallback, trackCallback } from '../../../base/reentrancy.js'
-import { nextTurn, nextTurnOf } from '../../../base/runtime.js'
+import { nextTurn, yieldToEventLoop } from '../../../base/runtime.js'
 import { thrownText } from '../../../base/thrown.js'
 import type { RunningCall, UserWork } from '../../../base/user-work.js'
 import { checkUpdate, type DurableSettings, type EntityChange, type UpdateOptions } from '../options.js'
@@ -94,7 +94,7 @@ const maxWaiting = 10_000
 const smallBytes = 4_096
 
 /** After copying so much state, a queue lets the event loop run. An update counts as 500 more. */
-const charactersInTurn = 1_000_000
+const charactersPerTick = 1_000_000
 
 export class TurnQueue implements WritesOwner {
   readonly storage: EntityStorage
@@ -385,7 +385,7 @@ export class TurnQueue implements WritesOwner {
     const error = coordinationError('TRANSACTION_ABORTED', message, { role }, { cause: outer.update.signal.reason })
     this.#dequeue(update)
     update.endTurn()
-    update.resolve(rejectedInNextTurn(finalRefusal(error)))
+    update.resolve(rejectedAfterYield(finalRefusal(error)))
   }
 
   /**
@@ -406,7 +406,7 @@ export class TurnQueue implements WritesOwner {
 
   #refuse(error: Error): Promise<never> {
     this.#noteFailure(error)
-    return rejectedInNextTurn(error)
+    return rejectedAfterYield(error)
   }
 
   /** Runs the waiting calls until one has to wait. Whatever it waits for calls this again. */
@@ -452,9 +452,9 @@ export class TurnQueue implements WritesOwner {
     if (this.#isWritingAlone) return writes.progress()
     const update = this.#waiting[0]?.update
     if (update === undefined) return undefined
-    if (this.#charactersCopied > charactersInTurn) {
+    if (this.#charactersCopied > charactersPerTick) {
       this.#charactersCopied = 0
-      return nextTurnOf(this.#context.runtime)
+      return yieldToEventLoop(this.#context.runtime)
     }
     if (update.caller.delivery?.commitsAlone === true ? writes.isWriting : writes.isFull) return writes.progress()
     // The holder's own batch receives no further message, so its other updates need not wait.
@@ -711,7 +711,7 @@ function bytesInUse(update: Update, stateBytes: number): number {
 }
 
 /** A caller that repeats at once then does not block the event loop. */
-async function rejectedInNextTurn(error: Error): Promise<never> {
+async function rejectedAfterYield(error: Error): Promise<never> {
   await nextTurn()
   throw error
 }

@@ -4,7 +4,7 @@
  */
 import { code } from '../../memory/codes.js'
 import type { ServedResponse } from '../../memory/served.js'
-import { type Ask, inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
+import { type Ask, inSequence, noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface AlteredResource {
   readonly type: number
@@ -45,7 +45,7 @@ export const alterConfigs: ServerCodec<AlterConfigsQuestion, readonly AlterConfi
     return { resources, validateOnly }
   },
   serve: ({ resources, validateOnly }, { ask }) =>
-    inTurn(resources, async (resource) => ({ resource, ...(await alter(resource, validateOnly, ask)) })),
+    inSequence(resources, async (resource) => ({ resource, ...(await alter(resource, validateOnly, ask)) })),
   encodeResponse: (fields, responses) => {
     fields.int32(noThrottle).array(responses, (writer, { resource: { type, name }, errorCode, errorMessage }) => {
       writer.int16(errorCode).string(errorMessage).int8(type).string(name).end()

@@ -1,7 +1,7 @@
 /** CreatePartitions 0 to 3. Requests that assign replicas or only validate are refused. */
 import { code } from '../../memory/codes.js'
 import type { ServedResponse } from '../../memory/served.js'
-import { inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
+import { inSequence, noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface CreatePartitionsQuestion {
   readonly validateOnly: boolean
@@ -34,7 +34,7 @@ export const createPartitions: ServerCodec<CreatePartitionsQuestion, readonly Gr
     return { topics, validateOnly }
   },
   serve: ({ topics, validateOnly }, { ask }) =>
-    inTurn(topics, async ({ topic, count, hasAssignments }) => {
+    inSequence(topics, async ({ topic, count, hasAssignments }) => {
       if (validateOnly || hasAssignments) {
         const errorMessage = `the dev broker does not ${validateOnly ? 'validate only' : 'take assignments of replicas'}`
         return { topic, errorCode: code.invalidRequest, errorMessage }

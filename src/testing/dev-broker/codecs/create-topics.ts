@@ -2,7 +2,7 @@
 import { code } from '../../memory/codes.js'
 import type { ServedResponse } from '../../memory/served.js'
 import type { NewTopic } from '../../memory/topics.js'
-import { inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
+import { inSequence, noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface CreateTopicsQuestion {
   readonly timeoutMs: number
@@ -48,7 +48,7 @@ export const createTopics: ServerCodec<CreateTopicsQuestion, readonly CreatedTop
     return { topics, timeoutMs, validateOnly }
   },
   serve: ({ topics, timeoutMs, validateOnly }, { ask }) =>
-    inTurn(topics, async ({ topic, partitions, replicationFactor, hasAssignments, configs }) => {
+    inSequence(topics, async ({ topic, partitions, replicationFactor, hasAssignments, configs }) => {
       if (validateOnly || hasAssignments) {
         const errorMessage = `the dev broker does not ${validateOnly ? 'validate only' : 'take assignments of replicas'}`
         return { topic, errorCode: code.invalidRequest, errorMessage }

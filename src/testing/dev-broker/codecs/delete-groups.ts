@@ -1,5 +1,5 @@
 /** DeleteGroups 0 to 2: groups with the offsets that they committed. */
-import { inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
+import { inSequence, noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface DeletedGroup {
   readonly groupId: string
@@ -14,7 +14,7 @@ export const deleteGroups: ServerCodec<readonly string[], readonly DeletedGroup[
   flexibleFrom: 2,
   decodeRequest: (fields) => fields.array((groupId) => groupId.string()),
   serve: (groupIds, { ask }) =>
-    inTurn(groupIds, async (groupId) => ({ groupId, ...(await ask({ api: 'DeleteGroups', groupId })) })),
+    inSequence(groupIds, async (groupId) => ({ groupId, ...(await ask({ api: 'DeleteGroups', groupId })) })),
   encodeResponse: (fields, deleted) => {
     fields.int32(noThrottle).array(deleted, (writer, { groupId, errorCode }) => {
       writer.string(groupId).int16(errorCode).end()

@@ -1,6 +1,6 @@
 /** DeleteRecords 0 to 2: deletes the records of partitions below an offset. */
 import type { ServedResponse } from '../../memory/served.js'
-import { inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
+import { inSequence, noThrottle, type ServerCodec } from '../server-codec.js'
 import { readTopics, writeTopics } from './shared-fields.js'
 
 export interface CutTopic {
@@ -30,9 +30,9 @@ export const deleteRecords: ServerCodec<readonly CutTopic[], readonly ShortenedT
     return topics
   },
   serve: (topics, { ask }) =>
-    inTurn(topics, async ({ topic, partitions }) => ({
+    inSequence(topics, async ({ topic, partitions }) => ({
       topic,
-      partitions: await inTurn(partitions, async ({ partition, offset }) => ({
+      partitions: await inSequence(partitions, async ({ partition, offset }) => ({
         partition,
         ...(await ask({ api: 'DeleteRecords', topic, partition, offset })),
       })),

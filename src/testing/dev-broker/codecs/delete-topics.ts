@@ -1,5 +1,5 @@
 /** DeleteTopics 1 to 5: topics by their names. */
-import { inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
+import { inSequence, noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface DeletedTopic {
   readonly topic: string
@@ -18,7 +18,7 @@ export const deleteTopics: ServerCodec<readonly string[], readonly DeletedTopic[
     return topics
   },
   serve: (topics, { ask }) =>
-    inTurn(topics, async (topic) => ({ topic, ...(await ask({ api: 'DeleteTopics', topic })) })),
+    inSequence(topics, async (topic) => ({ topic, ...(await ask({ api: 'DeleteTopics', topic })) })),
   encodeResponse: (fields, deleted, version) => {
     fields.int32(noThrottle).array(deleted, (writer, { topic, errorCode }) => {
       writer.string(topic).int16(errorCode)

@@ -1,7 +1,7 @@
 /** DescribeConfigs 1 to 4: the configuration of topics, and of the broker that is asked. */
 import { code } from '../../memory/codes.js'
 import type { ServedResponse } from '../../memory/served.js'
-import { type Ask, inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
+import { type Ask, inSequence, noThrottle, type ServerCodec } from '../server-codec.js'
 
 export interface ConfigResource {
   readonly type: number
@@ -39,7 +39,7 @@ export const describeConfigs: ServerCodec<readonly ConfigResource[], readonly De
     return resources
   },
   serve: (resources, { ask }) =>
-    inTurn(resources, async (resource) => ({ resource, ...(await describe(resource, ask)) })),
+    inSequence(resources, async (resource) => ({ resource, ...(await describe(resource, ask)) })),
   encodeResponse: (fields, described, version) => {
     fields.int32(noThrottle).array(described, (writer, { resource, errorCode, errorMessage, configs }) => {
       const { type, name, keys } = resource

@@ -1,6 +1,6 @@
 /** DescribeGroups 0 to 5: members and state of consumer groups. No member is static (KIP-345). */
 import type { ServedResponse } from '../../memory/served.js'
-import { inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
+import { inSequence, noThrottle, type ServerCodec } from '../server-codec.js'
 
 type DescribedGroup = ServedResponse<'DescribeGroups'> & { readonly groupId: string }
 
@@ -21,7 +21,7 @@ export const describeGroups: ServerCodec<readonly string[], readonly DescribedGr
     return groupIds
   },
   serve: (groupIds, { ask }) =>
-    inTurn(groupIds, async (groupId) => ({ groupId, ...(await ask({ api: 'DescribeGroups', groupId })) })),
+    inSequence(groupIds, async (groupId) => ({ groupId, ...(await ask({ api: 'DescribeGroups', groupId })) })),
   encodeResponse: (fields, described, version) => {
     if (version >= 1) fields.int32(noThrottle)
     fields.array(described, (group, { errorCode, groupId, state, protocolType, protocolName, members }) => {

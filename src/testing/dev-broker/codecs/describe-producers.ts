@@ -1,7 +1,7 @@
 /** DescribeProducers 0: the producers that a leader knows of its partitions (KIP-664). */
 import type { TopicPartitions } from '../../../kafka/requests/api-table.js'
 import type { ServedResponse } from '../../memory/served.js'
-import { inTurn, noThrottle, type ServerCodec } from '../server-codec.js'
+import { inSequence, noThrottle, type ServerCodec } from '../server-codec.js'
 import { readTopicPartitions, writeTopics } from './shared-fields.js'
 
 export interface ProducersOfTopic {
@@ -19,7 +19,7 @@ export const describeProducers: ServerCodec<readonly TopicPartitions[], readonly
   flexibleFrom: 0,
   decodeRequest: readTopicPartitions,
   serve: (topics, { ask }) =>
-    inTurn(topics, async ({ topic, partitions }) => ({
+    inSequence(topics, async ({ topic, partitions }) => ({
       topic,
       ...(await ask({ api: 'DescribeProducers', topic, partitions })),
     })),

@@ -1,7 +1,7 @@
 /** Stores the states, sends the deliveries and makes the requests of a row. Its heap has no cap. */
 import { Agent, request } from 'node:http'
 import { text } from 'node:stream/consumers'
-import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
+import { setTimeout as sleep, setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { kafkaAt } from '../../../support/kafkajs.js'
 import type { Deliveries } from '../rows.js'
 import { client, inputTopic, newClient, obey, secret, setup, Thing, watchHealth } from './shared.js'
@@ -14,7 +14,7 @@ const things = Thing.connect({ client, secret })
 /** One client would refuse further calls itself, and the member would never get them. */
 const loopsPerClient = 5_000
 /** A call's timeout would pass before it is sent, if all loops began in one turn of the event loop. */
-const bytesPerTurn = 1_000_000
+const bytesPerTick = 1_000_000
 const callers = Array.from({ length: Math.ceil(requests.loops / loopsPerClient) }, (_, index) =>
   index === 0 ? things : Thing.connect({ client: newClient(), secret }),
 )
@@ -95,8 +95,8 @@ async function ask({ gateway = '', loops = 1, tries = 1, timeoutMs = undefined }
     }
   }
   const running: Promise<void>[] = []
-  const loopsPerTurn = Math.ceil(bytesPerTurn / input.length)
-  for (let loop = 0; loop < loops; loop++) if (running.push(run(loop)) % loopsPerTurn === 0) await nextTurn()
+  const loopsPerTick = Math.ceil(bytesPerTick / input.length)
+  for (let loop = 0; loop < loops; loop++) if (running.push(run(loop)) % loopsPerTick === 0) await yieldToEventLoop()
   await Promise.all(running)
   return outcomes
 }

@@ -1,5 +1,5 @@
 /** A leader that blocks its event loop, and throws from a timer. Its argument is a `Block` as JSON. */
-import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
+import { setTimeout as delay, setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { connect } from 'node:tls'
 import { Kafka } from 'kafkajs'
 import { CoordinationClient } from '../../../../src/index.js'
@@ -60,7 +60,7 @@ if (begins === 'behind a request') {
 for (const ms of blocksMs) {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
   // On a busy machine the timer alone can fire in the ping's own turn, in which Node.js sends no second TLS write.
-  if (begins === 'behind a ping') await nextTurn()
+  if (begins === 'behind a ping') await yieldToEventLoop()
   await delay(0)
 }
 throw new Error('deadly exception')
