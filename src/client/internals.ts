@@ -43,7 +43,7 @@ export { describeAll, describeRole, statusOf, undatedOf } from '../roles/observe
 export { historiesOf } from '../roles/observe/history.js'
 export { isProven, untilProven } from '../roles/observe/proof.js'
 export { Watch } from '../roles/observe/watch.js'
-export { mintUntilResponse, untilVacant, vacateDeposed } from '../roles/operate/depose.js'
+export { bumpUntilResponse, untilVacant, vacateDeposed } from '../roles/operate/depose.js'
 export { maxPaddingRecords, padFleetPartition } from '../roles/operate/prepare-topic.js'
 export { termOf } from '../roles/term/leadership.js'
 export type { Term } from '../roles/term/term.js'

@@ -38,6 +38,6 @@ export function holderHasReturned(state: RoleState | undefined): boolean {
  * outage is applied after it, and its sender then yields without a write. A stranger that writes is a successor. The
  * count of the own mints stops a former leader that cannot commit.
  */
-export function mayOvertake(transactionState: string | undefined, ownMints: number): boolean {
-  return ownMints < maxHeadStarts && transactionState !== 'Ongoing' && transactionState !== 'CompleteCommit'
+export function mayOvertake(transactionState: string | undefined, ownBumps: number): boolean {
+  return ownBumps < maxHeadStarts && transactionState !== 'Ongoing' && transactionState !== 'CompleteCommit'
 }

@@ -29,7 +29,7 @@ export interface Lookup {
  * - `stranger`: the log does not explain the coordinator's pair, so another process minted just now; see
  *   `judgeStranger`.
  */
-export type LookupVerdict = 'mint' | 'repeat-lookup' | 'stranger'
+export type LookupVerdict = 'bump' | 'repeat-lookup' | 'stranger'
 
 /**
  * Whether the coordinator is finishing a transaction of the role or removing its id. No transaction begins before that
@@ -59,22 +59,22 @@ export function judgeLookup(
   const { lease } = state
   if (!lookup.found) {
     const expiry = expiryOf(lease, context.ownRegistration, context.leaseMs)
-    return expiry === undefined || context.now >= expiry ? 'mint' : 'stranger'
+    return expiry === undefined || context.now >= expiry ? 'bump' : 'stranger'
   }
   if (isBeingFinished(lookup)) return 'repeat-lookup'
   if (lease === undefined) {
     // The role was resigned long ago and its records are compacted away. Empty or Ongoing shows a member that minted
     // and has not committed yet.
-    return lookup.state === 'CompleteCommit' || lookup.state === 'CompleteAbort' ? 'mint' : 'stranger'
+    return lookup.state === 'CompleteCommit' || lookup.state === 'CompleteAbort' ? 'bump' : 'stranger'
   }
   const { pair, risesPerCommit } = referenceOf(lease, context.transactionVersion)
   if (lookup.producerId !== pair.producerId) return 'stranger'
   const above = lookup.producerEpoch - pair.producerEpoch
-  if (above === 0) return 'mint'
-  if (isTimeoutAbort(lookup, pair)) return 'mint'
+  if (above === 0) return 'bump'
+  if (isTimeoutAbort(lookup, pair)) return 'bump'
   // The timeout abort of a transaction after a commit that had raised the epoch.
-  if (risesPerCommit && above === 2 && lookup.state === 'CompleteAbort') return 'mint'
-  return risesPerCommit && above === 1 && isOwnCommit(lookup.state) ? 'mint' : 'stranger'
+  if (risesPerCommit && above === 2 && lookup.state === 'CompleteAbort') return 'bump'
+  return risesPerCommit && above === 1 && isOwnCommit(lookup.state) ? 'bump' : 'stranger'
 }
 
 /** A lookup that is younger is fresh on a busy machine too, however short the stagger is. */
@@ -142,12 +142,12 @@ export function isTimeoutAbort(lookup: Lookup, pair: HeaderPair): boolean {
  * shows that it belongs to this library, which never uses that version. `lease` is what the lease key held at the
  * lookup.
  */
-export function needsSecondMint(lease: LeaseEntry | undefined, lookup: Lookup, minted: HeaderPair): boolean {
+export function needsSecondBump(lease: LeaseEntry | undefined, lookup: Lookup, bumped: HeaderPair): boolean {
   // The coordinator begins a new producer id for a role that it does not know.
-  if (!lookup.found) return minted.producerEpoch !== 0
+  if (!lookup.found) return bumped.producerEpoch !== 0
   if (lease === undefined || lease.kind === 'unreadable' || lease.incarnation === undefined) return true
   const { pair } = referenceOf(lease, 0)
-  return minted.producerId !== pair.producerId || minted.producerEpoch !== pair.producerEpoch + 1
+  return bumped.producerId !== pair.producerId || bumped.producerEpoch !== pair.producerEpoch + 1
 }
 
 /**

@@ -22,7 +22,7 @@ export interface StrangerMemory {
 
 /** `mint` in this tick, or `wait` until that monotonic instant (or a new record of the role) for another lookup. */
 export interface StrangerJudgement {
-  readonly verdict: 'mint' | 'wait'
+  readonly verdict: 'bump' | 'wait'
   readonly until: number
   readonly memory: StrangerMemory
 }
@@ -57,7 +57,7 @@ export function judgeStranger(
     : { producerId: -1n, producerEpoch: -1 }
   const since = memory?.since ?? lookup.respondedAt
   const giveUpAt = Math.max(context.slot, since) + context.leaseMs
-  const verdict = now >= giveUpAt ? 'mint' : 'wait'
+  const verdict = now >= giveUpAt ? 'bump' : 'wait'
 
   const unbroken =
     memory !== undefined &&
@@ -68,7 +68,7 @@ export function judgeStranger(
     const fresh: StrangerMemory = { since, pair, stoodSince: lookup.respondedAt, stoodLongEnough: false }
     return { verdict, until: Math.min(lookup.respondedAt + standMs, giveUpAt), memory: fresh }
   }
-  if (memory.stoodLongEnough) return { verdict: 'mint', until: now, memory }
+  if (memory.stoodLongEnough) return { verdict: 'bump', until: now, memory }
   const stoodLongEnough = lookup.sentAt - memory.stoodSince >= standMs
   const until = stoodLongEnough ? now : Math.min(memory.stoodSince + standMs, giveUpAt)
   return { verdict, until, memory: { ...memory, stoodLongEnough } }

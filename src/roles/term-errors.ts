@@ -6,7 +6,7 @@
 import { type CoordinationError, coordinationError, type FencedReason, type TermDetails } from '../base/errors.js'
 import type { Successor } from '../election/loss.js'
 import type { Superseding } from '../election/succession.js'
-import type { TransactionLookup } from '../kafka/requests/mint.js'
+import type { TransactionLookup } from '../kafka/requests/epoch-bump.js'
 
 const fencedWords: { readonly [Reason in FencedReason]: string } = {
   takeover: 'another member took over and has given the role up since, or an operator deposed this one',

@@ -9,7 +9,7 @@
 import type { Incarnation } from '../format/headers.js'
 import type { MemberId, Role } from '../format/names.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
-import type { ProducerPair } from '../kafka/requests/mint.js'
+import type { ProducerPair } from '../kafka/requests/epoch-bump.js'
 import { type PartitionRecords, producerEpoch, Transaction } from '../kafka/requests/transaction.js'
 import type { Services } from '../services/services.js'
 import type { CoordinationLog } from '../topics/coordination-log.js'

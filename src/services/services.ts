@@ -18,9 +18,9 @@ import type { ChannelName, ClusterConnection } from '../kafka/requests/connectio
 import { type Coordinators, transactionKey } from '../kafka/requests/coordinator.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
 import { SharedLookups } from '../kafka/requests/describe-transactions.js'
+import type { EpochBumps } from '../kafka/requests/epoch-bump.js'
 import { transactionVersionAsker } from '../kafka/requests/features.js'
 import type { Metadata } from '../kafka/requests/metadata.js'
-import type { Minting } from '../kafka/requests/mint.js'
 import type { RecordParts } from '../kafka/requests/record-types.js'
 import { RemovedBrokers } from '../kafka/requests/removed-brokers.js'
 import { ResponseTimes } from '../kafka/requests/response-times.js'
@@ -54,7 +54,7 @@ export interface Services {
   readonly failures: RequestFailures
   readonly metadata: Metadata
   readonly coordinators: Coordinators
-  readonly minting: Minting
+  readonly epochBumps: EpochBumps
   readonly lookups: SharedLookups
   readonly silentBrokers: SilentBrokers
   readonly cluster: Cluster
@@ -132,7 +132,7 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
     transactionTimeoutMs: settings.policy.transactionTimeoutMs,
     expected: withGrowingTimeout(given, () => responseTimes.lastSlowMs ?? 0),
   })
-  const { metadata, coordinators, minting } = cluster
+  const { metadata, coordinators, epochBumps } = cluster
   const memory = emptyRoleMemory()
   const tailers = new Set<Tailer>()
   /** By topic, so that several followers of one topic warn once. */
@@ -178,7 +178,7 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
       keeps: (role) => memory.incarnations.has(role),
       forgotten: (role) => {
         coordinators.forgetAllOf(transactionKey(role))
-        minting.unusedPairs.delete(role)
+        epochBumps.unusedPairs.delete(role)
       },
     })
   }
@@ -192,7 +192,7 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
     failures,
     metadata,
     coordinators,
-    minting,
+    epochBumps,
     lookups: new SharedLookups(cluster),
     silentBrokers: new SilentBrokers(cluster),
     removedBrokers,

@@ -11,9 +11,9 @@ import { fleetTopic } from '../format/fleet/topic.js'
 import { parseRole } from '../format/names.js'
 import { notesTopic } from '../format/notes/topic.js'
 import { type Deadline, isPast, pause } from '../kafka/requests/deadline.js'
+import type { ProducerPair } from '../kafka/requests/epoch-bump.js'
 import { dispositionOf, isOutOfSequence, kafkaErrorName } from '../kafka/requests/error-table.js'
 import { isOperatingFailure, OperatingFailure } from '../kafka/requests/failures.js'
-import type { ProducerPair } from '../kafka/requests/mint.js'
 import { isTopicName } from '../options/settings.js'
 import type { Services } from '../services/services.js'
 import { type CommittedView, type Reply, ScratchRole, scratchTransactionTimeoutMs } from './scratch-role.js'
@@ -131,10 +131,10 @@ async function stageProofs(
   const verdicts = new Map<ProofCode, Verdict>()
   const all = Object.keys(claims) as ProofCode[]
   await attempt(all, async () => {
-    const { pair } = await role.must(role.mint())
+    const { pair } = await role.must(role.bump())
     const needTopic = all.filter((code) => code !== 'conditional-mint')
     await attempt(needTopic, () => stageTakeover(pair))
-    await judge('conditional-mint', () => conditionalMint())
+    await judge('conditional-mint', () => conditionalBump())
   })
   return all.map((code) => ({
     code,
@@ -155,7 +155,7 @@ async function stageProofs(
     const { offset: open } = await role.must(role.produce(old, 1, 'open'))
     await judge('aborted-unseen', async () => leak(await readPast(first, first), 'while it was open'))
 
-    const { pair: successor } = await role.must(role.mint())
+    const { pair: successor } = await role.must(role.bump())
     // Until the successor writes, only the abort marker can have told the partition of the new epoch.
     await judge('fenced-produce', async () => {
       const verdict = await staleProduce(old)
@@ -195,22 +195,22 @@ async function stageProofs(
   }
 
   /** No transaction is open here: over an open one the broker does not compare the pair (I3, own token). */
-  async function conditionalMint(): Promise<Verdict> {
-    const mint = async (expected: ProducerPair): Promise<ProducerPair | undefined> => {
-      const reply = await role.mint(expected)
+  async function conditionalBump(): Promise<Verdict> {
+    const bump = async (expected: ProducerPair): Promise<ProducerPair | undefined> => {
+      const reply = await role.bump(expected)
       if (dispositionOf(reply.api, reply.errorCode) === 'fenced') return undefined
       if (reply.errorCode !== 0) throw role.refusal(reply)
       return reply.pair
     }
-    const { pair: own } = await role.must(role.mint())
-    const sealed = await mint(own)
+    const { pair: own } = await role.must(role.bump())
+    const sealed = await bump(own)
     if (sealed === undefined) return failed('the current epoch was refused')
     if (isSame(sealed, own)) return failed('the epoch did not rise')
-    const repeated = await mint(own)
+    const repeated = await bump(own)
     if (repeated !== undefined && !isSame(repeated, sealed)) return failed('a retry raised the epoch again')
-    const { pair: rival } = await role.must(role.mint())
-    if ((await mint(sealed)) !== undefined) return failed('the old epoch was accepted after another producer bumped it')
-    if ((await mint(rival)) === undefined) return failed('a refused epoch bump fenced the leader')
+    const { pair: rival } = await role.must(role.bump())
+    if ((await bump(sealed)) !== undefined) return failed('the old epoch was accepted after another producer bumped it')
+    if ((await bump(rival)) === undefined) return failed('a refused epoch bump fenced the leader')
     return passed('the current epoch was raised once, and an old one was refused')
   }
 

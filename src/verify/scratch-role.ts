@@ -10,9 +10,9 @@ import { atLeader, checkCode, fetchAt, readingOf, type TopicPartition } from '..
 import type { Cluster } from '../kafka/requests/cluster.js'
 import { transactionKey } from '../kafka/requests/coordinator.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
+import type { ProducerPair } from '../kafka/requests/epoch-bump.js'
 import { type Attempted, dispositionOf, isTopicForbidden, refusalError } from '../kafka/requests/error-table.js'
 import { OperatingFailure } from '../kafka/requests/failures.js'
-import type { ProducerPair } from '../kafka/requests/mint.js'
 import type { FetchedBatch } from '../kafka/requests/record-types.js'
 import { retryRequest } from '../kafka/requests/retry.js'
 import { textOf } from './scratch-topic.js'
@@ -57,8 +57,8 @@ export class ScratchRole {
   }
 
   /** Without `expected` it is a plain mint. */
-  async mint(expected: ProducerPair = noPair): Promise<Reply & { readonly pair: ProducerPair }> {
-    const { producerId, producerEpoch, errorCode } = await this.#ask(this.#mintRequest(expected), codeOf)
+  async bump(expected: ProducerPair = noPair): Promise<Reply & { readonly pair: ProducerPair }> {
+    const { producerId, producerEpoch, errorCode } = await this.#ask(this.#bumpRequest(expected), codeOf)
     return { api: 'InitProducerId', errorCode, pair: { producerId, producerEpoch } }
   }
 
@@ -140,7 +140,7 @@ export class ScratchRole {
   async abortTransaction(deadline: Deadline): Promise<void> {
     if (!this.mayHaveTransaction) return
     const key = transactionKey(this.name)
-    const request = this.#mintRequest(noPair)
+    const request = this.#bumpRequest(noPair)
     const { errorCode } = await this.#cluster.coordinators.ask(key, 'work', request, codeOf, this.#writing(), deadline)
     if (errorCode !== 0) throw this.refusal({ api: request.api, errorCode })
   }
@@ -162,7 +162,7 @@ export class ScratchRole {
     )
   }
 
-  #mintRequest(expected: ProducerPair): ApiRequest<'InitProducerId'> {
+  #bumpRequest(expected: ProducerPair): ApiRequest<'InitProducerId'> {
     const transactionTimeoutMs = scratchTransactionTimeoutMs
     return { api: 'InitProducerId', transactionalId: this.name, transactionTimeoutMs, ...expected }
   }
@@ -186,8 +186,8 @@ export class ScratchRole {
     this.hasResponse = true
     // A copy of the request may act later, or have fenced its own repetition (I9, unknown outcome). A sound broker
     // would then look faulty.
-    const mayHaveMinted = request.api === 'InitProducerId' && responded.appliedBefore
-    if (responded.responseLost || (mayHaveMinted && responded.disposition === 'fenced')) {
+    const mayHaveBumped = request.api === 'InitProducerId' && responded.appliedBefore
+    if (responded.responseLost || (mayHaveBumped && responded.disposition === 'fenced')) {
       throw new OperatingFailure(`${request.api} had to be sent twice, so the broker's state is not known`)
     }
     return responded.response

@@ -10,7 +10,7 @@ import { tableOf } from '../project/docs/pages.js'
 import { eventually } from '../support/eventually.js'
 import { describeWithOwnKafka } from '../support/kafka-suites.js'
 import { kafkaAt } from '../support/kafkajs.js'
-import { lookWhenFinished, mintByHand } from '../support/lookup.js'
+import { bumpByHand, lookWhenFinished } from '../support/lookup.js'
 import { makeTopics } from '../support/topics.js'
 import { mandate, startMandate } from './mandate.js'
 import { each, type Proved, proofCodes, proveOn, topicsOf, withAdmin } from './proofs.js'
@@ -168,7 +168,7 @@ describeWithOwnKafka('the command line on a cluster with log-in', withRights, (c
       await admin.createAcls({ acl })
       for (const entry of acl) await eventually(async () => (await admin.describeAcls(entry)).resources.length > 0)
     })
-    await mintByHand(bootstrap, 'bumped')
+    await bumpByHand(bootstrap, 'bumped')
     const { producerId, producerEpoch } = await lookWhenFinished(bootstrap, 'bumped')
     const coordinatorToken = `${producerId}:${producerEpoch}`
     const environment = variables('observer', 'o')

@@ -96,7 +96,7 @@ const commitsAtTakeover: Fault = (request, serve, cluster) => {
   )
 }
 
-function conditionalMints(
+function conditionalBumps(
   fault: (request: ServedRequest<'InitProducerId'>, isCurrent: boolean, serve: Serve) => ReturnType<Fault>,
 ): Fault {
   return (request, serve, cluster) => {
@@ -169,25 +169,25 @@ const broken: readonly (readonly [string, Fault, string, string])[] = [
   ],
   [
     'ignores the expected pair',
-    conditionalMints((request, _, serve) => serve({ ...request, ...plain })),
+    conditionalBumps((request, _, serve) => serve({ ...request, ...plain })),
     'conditional-mint',
     'a retry raised the epoch again',
   ],
   [
     'refuses every expected pair',
-    conditionalMints((request) => respond(refusalOf(request, 90))),
+    conditionalBumps((request) => respond(refusalOf(request, 90))),
     'conditional-mint',
     'current epoch was refused',
   ],
   [
     'answers the expected pair',
-    conditionalMints((request) => respond({ ...request, errorCode: 0 })),
+    conditionalBumps((request) => respond({ ...request, errorCode: 0 })),
     'conditional-mint',
     'did not rise',
   ],
   [
     "hands the rival's pair to a stale one",
-    conditionalMints((request, isCurrent) =>
+    conditionalBumps((request, isCurrent) =>
       isCurrent ? undefined : respond({ ...request, errorCode: 0, producerEpoch: request.producerEpoch + 1 }),
     ),
     'conditional-mint',
@@ -195,7 +195,7 @@ const broken: readonly (readonly [string, Fault, string, string])[] = [
   ],
   [
     'raises the epoch at a mint that it refuses',
-    conditionalMints((request, isCurrent, serve) =>
+    conditionalBumps((request, isCurrent, serve) =>
       isCurrent ? undefined : serve({ ...request, ...plain }).then(() => respond(refusalOf(request, 90))),
     ),
     'conditional-mint',

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Lookup, LookupVerdict } from '../../src/election/lookup.js'
-import { isFresh, isTimeoutAbort, judgeLookup, needsSecondMint } from '../../src/election/lookup.js'
+import { isFresh, isTimeoutAbort, judgeLookup, needsSecondBump } from '../../src/election/lookup.js'
 import type { ReadRecord } from '../../src/election/record.js'
 import { fold, incarnation, lease, leaseTombstone, token, unreadableLease } from './support.js'
 
@@ -22,37 +22,37 @@ function judged(records: readonly ReadRecord[], seen: Lookup, transactionVersion
 }
 
 const table: readonly [string, readonly ReadRecord[], string, string, number, LookupVerdict][] = [
-  ['our lease, equal', ours, '100:5', 'CompleteCommit', 2, 'mint'],
-  ['our lease, equal, holder dead inside a transaction', ours, '100:5', 'Ongoing', 2, 'mint'],
+  ['our lease, equal', ours, '100:5', 'CompleteCommit', 2, 'bump'],
+  ['our lease, equal, holder dead inside a transaction', ours, '100:5', 'Ongoing', 2, 'bump'],
   ['our lease, one above and idle: somebody minted', ours, '100:6', 'Empty', 2, 'stranger'],
   ['our lease, one above and committing: a rival', ours, '100:6', 'CompleteCommit', 2, 'stranger'],
-  ["our lease, one above: the broker's own abort", ours, '100:6', 'CompleteAbort', 2, 'mint'],
+  ["our lease, one above: the broker's own abort", ours, '100:6', 'CompleteAbort', 2, 'bump'],
   ['our lease, two above after an abort', ours, '100:7', 'CompleteAbort', 2, 'stranger'],
   ['our lease, below', ours, '100:4', 'CompleteCommit', 2, 'stranger'],
   ['our lease, another id', ours, '200:0', 'Empty', 2, 'stranger'],
   ['our lease, being aborted', ours, '100:5', 'PrepareAbort', 2, 'repeat-lookup'],
   ['our lease, being committed by a rival', ours, '100:7', 'PrepareCommit', 2, 'repeat-lookup'],
   ['our lease, being fenced', ours, '100:5', 'PrepareEpochFence', 2, 'repeat-lookup'],
-  ["a port's lease on version 2, its header", port, '100:8', 'Ongoing', 2, 'mint'],
-  ["a port's lease on version 2, own commit", port, '100:9', 'CompleteCommit', 2, 'mint'],
-  ["a port's lease on version 2, died in its next transaction", port, '100:9', 'Ongoing', 2, 'mint'],
+  ["a port's lease on version 2, its header", port, '100:8', 'Ongoing', 2, 'bump'],
+  ["a port's lease on version 2, own commit", port, '100:9', 'CompleteCommit', 2, 'bump'],
+  ["a port's lease on version 2, died in its next transaction", port, '100:9', 'Ongoing', 2, 'bump'],
   ["a port's lease on version 2, minted and not used", port, '100:9', 'Empty', 2, 'stranger'],
-  ["a port's lease on version 2, aborted one above", port, '100:9', 'CompleteAbort', 2, 'mint'],
-  ["a port's lease on version 2, aborted two above", port, '100:10', 'CompleteAbort', 2, 'mint'],
+  ["a port's lease on version 2, aborted one above", port, '100:9', 'CompleteAbort', 2, 'bump'],
+  ["a port's lease on version 2, aborted two above", port, '100:10', 'CompleteAbort', 2, 'bump'],
   ["a port's lease on version 2, aborted three above", port, '100:11', 'CompleteAbort', 2, 'stranger'],
   ["a port's lease on version 2, two above", port, '100:10', 'CompleteCommit', 2, 'stranger'],
   ["a port's lease on version 2, the claim", port, '100:5', 'CompleteCommit', 2, 'stranger'],
-  ["a port's lease on version 0, the claim", [lease(10, { token: '100:5' })], '100:5', 'CompleteCommit', 0, 'mint'],
+  ["a port's lease on version 0, the claim", [lease(10, { token: '100:5' })], '100:5', 'CompleteCommit', 0, 'bump'],
   ["a port's lease on version 0, one above", [lease(10, { token: '100:5' })], '100:6', 'CompleteCommit', 0, 'stranger'],
-  ['our tombstone, the sealed pair', resigned, '100:6', 'CompleteCommit', 2, 'mint'],
+  ['our tombstone, the sealed pair', resigned, '100:6', 'CompleteCommit', 2, 'bump'],
   ['our tombstone, a rival minted', resigned, '100:7', 'Empty', 2, 'stranger'],
   ['our tombstone, a rival committed', resigned, '100:8', 'CompleteCommit', 2, 'stranger'],
-  ["a port's tombstone, its own commit", resignedPort, '100:10', 'CompleteCommit', 2, 'mint'],
+  ["a port's tombstone, its own commit", resignedPort, '100:10', 'CompleteCommit', 2, 'bump'],
   ["a port's tombstone, a rival minted", resignedPort, '100:10', 'Empty', 2, 'stranger'],
-  ['an unreadable lease, its header', [unreadableLease(10, { header: '100:8' })], '100:8', 'CompleteCommit', 2, 'mint'],
-  ['an unreadable lease, own commit', [unreadableLease(10, { header: '100:8' })], '100:9', 'CompleteCommit', 2, 'mint'],
-  ['nothing known, resigned long ago', nothing, '100:5', 'CompleteCommit', 2, 'mint'],
-  ['nothing known, aborted long ago', nothing, '100:5', 'CompleteAbort', 2, 'mint'],
+  ['an unreadable lease, its header', [unreadableLease(10, { header: '100:8' })], '100:8', 'CompleteCommit', 2, 'bump'],
+  ['an unreadable lease, own commit', [unreadableLease(10, { header: '100:8' })], '100:9', 'CompleteCommit', 2, 'bump'],
+  ['nothing known, resigned long ago', nothing, '100:5', 'CompleteCommit', 2, 'bump'],
+  ['nothing known, aborted long ago', nothing, '100:5', 'CompleteAbort', 2, 'bump'],
   ['nothing known, minted and not used', nothing, '100:5', 'Empty', 2, 'stranger'],
   ['nothing known, a first lease in flight', nothing, '100:5', 'Ongoing', 2, 'stranger'],
   ['nothing known, a first lease being committed', nothing, '100:5', 'PrepareCommit', 2, 'repeat-lookup'],
@@ -93,8 +93,8 @@ describe('needsSecondMint', () => {
     ],
   ] satisfies readonly [string, readonly ReadRecord[], Lookup, string, boolean][])(
     '%s',
-    (_, records, seen, minted, expected) => {
-      expect(needsSecondMint(fold(records).lease, seen, token(minted))).toBe(expected)
+    (_, records, seen, bumped, expected) => {
+      expect(needsSecondBump(fold(records).lease, seen, token(bumped))).toBe(expected)
     },
   )
 })
@@ -106,10 +106,10 @@ describe('judgeLook', () => {
 
   it('with an id unknown to the coordinator: mint unless a lease is live', () => {
     const unknown: Lookup = { ...lookup('0:0', 'Dead'), found: false, producerId: -1n, producerEpoch: -1 }
-    expect(judged(nothing, unknown, 2)).toBe('mint')
-    expect(judged(resigned, unknown, 2)).toBe('mint')
+    expect(judged(nothing, unknown, 2)).toBe('bump')
+    expect(judged(resigned, unknown, 2)).toBe('bump')
     expect(judged(ours, unknown, 2, 29_999)).toBe('stranger')
-    expect(judged(ours, unknown, 2, 30_000)).toBe('mint')
+    expect(judged(ours, unknown, 2, 30_000)).toBe('bump')
   })
 })
 
@@ -159,5 +159,5 @@ describe('looksFresh (I10, fresh knowledge)', () => {
 })
 
 it('mints twice if the next epoch is of another producer id', () => {
-  expect(needsSecondMint(fold(ours).lease, lookup('200:5', 'Empty'), token('200:6'))).toBe(true)
+  expect(needsSecondBump(fold(ours).lease, lookup('200:5', 'Empty'), token('200:6'))).toBe(true)
 })

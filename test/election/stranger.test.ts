@@ -10,7 +10,7 @@ interface Step {
   readonly pair?: string
   readonly found?: boolean
   readonly lastErrorAt?: number
-  readonly expected: readonly [verdict: 'mint' | 'wait', until: number]
+  readonly expected: readonly [verdict: 'bump' | 'wait', until: number]
 }
 
 const slot = 10_000
@@ -45,7 +45,7 @@ describe('judgeStranger', () => {
     run([
       { at: 10_000, expected: ['wait', 11_002] },
       { at: 11_002, expected: ['wait', 11_004] },
-      { at: 11_005, expected: ['mint', 11_007] },
+      { at: 11_005, expected: ['bump', 11_007] },
     ])
   })
 
@@ -55,7 +55,7 @@ describe('judgeStranger', () => {
       { at: 10_300, expected: ['wait', 11_002] },
       { at: 11_001, expected: ['wait', 11_002] },
       { at: 11_002, expected: ['wait', 11_004] },
-      { at: 11_005, expected: ['mint', 11_007] },
+      { at: 11_005, expected: ['bump', 11_007] },
     ])
   })
 
@@ -81,7 +81,7 @@ describe('judgeStranger', () => {
     run([
       { at: 10_000, lastErrorAt: 9_000, expected: ['wait', 11_002] },
       { at: 11_002, lastErrorAt: 9_000, expected: ['wait', 11_004] },
-      { at: 11_005, lastErrorAt: 9_000, expected: ['mint', 11_007] },
+      { at: 11_005, lastErrorAt: 9_000, expected: ['bump', 11_007] },
     ])
   })
 
@@ -90,13 +90,13 @@ describe('judgeStranger', () => {
       const at = 10_000 + index * 1000
       return { at, pair: `100:${10 + index}`, expected: ['wait', Math.min(at + 1002, 40_002)] }
     })
-    run([...lookups, { at: 40_000, pair: '100:90', expected: ['mint', 40_002] }])
+    run([...lookups, { at: 40_000, pair: '100:90', expected: ['bump', 40_002] }])
   })
 
   it('gives that length from the first stranger when the slot is long past', () => {
     run([
       { at: 500_000, pair: '100:1', expected: ['wait', 501_002] },
-      { at: 530_000, pair: '100:2', expected: ['mint', 530_002] },
+      { at: 530_000, pair: '100:2', expected: ['bump', 530_002] },
     ])
     run([
       { at: 500_000, pair: '100:1', expected: ['wait', 501_002] },

@@ -115,10 +115,10 @@ describe('above maxBacklogBytes', () => {
     const [entity, quiet] = [await open(member), await open(member, 'quiet')]
     const { backlog } = internalsOf(member.client).services
     if (isBetween) {
-      const mints = cluster.rule({ api: 'InitProducerId' }, { do: 'delay', ms: 1_000 })
+      const bumps = cluster.rule({ api: 'InitProducerId' }, { do: 'delay', ms: 1_000 })
       cluster.rule({ api: 'AddPartitionsToTxn' }, { do: 'answer', errorCode: 90 })
       entity.renew().catch(() => undefined)
-      await clock.settle(mints.hit())
+      await clock.settle(bumps.hit())
     }
     const taken = entity.send(sized('taken', 10_000))
     expect(backlog.bytes).toBeGreaterThan(10_000)

@@ -55,7 +55,7 @@ export class HandMade {
   }
 
   /** InitProducerId v4: plain, or with the pair that is expected to be current. */
-  async mint(expected: Pair = noPair, timeoutMs: number = 60_000): Promise<Pair & { readonly errorCode: number }> {
+  async bump(expected: Pair = noPair, timeoutMs: number = 60_000): Promise<Pair & { readonly errorCode: number }> {
     const body = new WireWriter().compactString(this.#transactionalId).int32(timeoutMs)
     body.int64(expected.producerId).int16(expected.producerEpoch).tags()
     const response = await this.#connection.request('InitProducerId', 4, body.toBuffer())

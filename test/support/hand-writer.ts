@@ -66,7 +66,7 @@ export class HandWriter {
   /** Mints the id, by which whoever used it is deposed. */
   static async open(bootstrap: readonly string[], transactionalId: string): Promise<HandWriter> {
     const wire = await HandMade.open(bootstrap, transactionalId)
-    const { errorCode, ...pair } = await untilIdle(() => wire.mint())
+    const { errorCode, ...pair } = await untilIdle(() => wire.bump())
     if (errorCode !== 0) throw new Error(`InitProducerId of '${transactionalId}' answered ${errorCode}`)
     return new HandWriter(wire, pair)
   }

@@ -42,7 +42,7 @@ export async function lookWhenFinished(
 }
 
 /** Sends a plain InitProducerId v4, as another process would, and so deposes the current leader. */
-export async function mintByHand(bootstrap: readonly string[], transactionalId: string): Promise<void> {
+export async function bumpByHand(bootstrap: readonly string[], transactionalId: string): Promise<void> {
   const [seed] = bootstrap
   const coordinator = seed === undefined ? undefined : await findCoordinator(seed, transactionalId)
   if (coordinator === undefined) throw new Error(`no coordinator of '${transactionalId}'`)

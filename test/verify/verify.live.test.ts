@@ -13,6 +13,7 @@ import type { ClientOptions, VerifyFinding } from '../../src/index.js'
 import { CoordinationClient, parseRole, rolePartition } from '../../src/index.js'
 import type { KafkaClusterOptions } from '../../tools/brokers/cluster.js'
 import { isKafkaBefore } from '../../tools/brokers/versions.js'
+import { bumpUntil } from '../support/epoch-bumps.js'
 import { isLongForm, tell, testWhere } from '../support/form.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
 import { HandMade, pairOf, untilIdle } from '../support/hand-made.js'
@@ -28,7 +29,6 @@ import { describeWithKafka, describeWithOwnKafka, freshName } from '../support/k
 import { kafkaAt } from '../support/kafkajs.js'
 import { kinds } from '../support/kinds.js'
 import { describeRoles } from '../support/lookup.js'
-import { mintUntil } from '../support/mints.js'
 
 const undo: (() => Promise<unknown>)[] = []
 afterEach(async () => {
@@ -274,9 +274,9 @@ describe.each(kinds())('$name', ({ name, kind }) => {
       const topic = await makeTopic(kafkaAt(bootstrap), tidy)
       const role = freshName('role')
       await writePlainly(bootstrap, topic, [registrationRecord(role, 'a')])
-      await mintUntil(bootstrap[0] ?? '', role, 30_000)
+      await bumpUntil(bootstrap[0] ?? '', role, 30_000)
       expect(ofCode(await clientOf({ topic }).verify(), 'epoch-near-exhaustion')).toEqual([])
-      await mintUntil(bootstrap[0] ?? '', role, 30_001)
+      await bumpUntil(bootstrap[0] ?? '', role, 30_001)
       const told = ofCode(await clientOf({ topic }).verify(), 'epoch-near-exhaustion')
       expect(told).toMatchObject([{ severity: 'info', role }])
     })
@@ -486,7 +486,7 @@ describeWithOwnKafka('verify on a cluster with log-in', withRights, (cluster) =>
     const id = freshName('hanging')
     const wire = await HandMade.open(cluster().bootstrap, id)
     undo.push(async () => wire.close())
-    const { errorCode, ...pair } = await untilIdle(() => wire.mint())
+    const { errorCode, ...pair } = await untilIdle(() => wire.bump())
     expect(errorCode).toBe(0)
     const record = registrationRecord(freshName('role'), 'a')
     const timestamp = BigInt(Date.now() - 3_600_000)

@@ -11,7 +11,7 @@ import { parseMemberId, parseRole } from '../../src/format/names.js'
 import { FencingToken } from '../../src/format/token.js'
 import type { Node } from '../../src/kafka/requests/api-table.js'
 import type { ClusterConnection } from '../../src/kafka/requests/connection.js'
-import type { ProducerPair } from '../../src/kafka/requests/mint.js'
+import type { ProducerPair } from '../../src/kafka/requests/epoch-bump.js'
 import type { FetchedBatch, ProducedRecord } from '../../src/kafka/requests/record-types.js'
 import { openKafkaConnection } from '../../src/kafka/wire/connection.js'
 import { leaseRecord, leaseTombstone, registrationRecord } from '../../src/topics/coordination-records.js'
@@ -97,7 +97,7 @@ export class BareMember {
   }
 
   /** Takes the role from whoever has it; with `expected`, only from the holder of that pair. */
-  async mint(role: string, expected: ProducerPair = plain): Promise<BareTerm> {
+  async bump(role: string, expected: ProducerPair = plain): Promise<BareTerm> {
     const request = { api: 'InitProducerId', transactionalId: role, transactionTimeoutMs: 60_000 } as const
     for (;;) {
       const answer = await this.#connection.request(

@@ -106,7 +106,7 @@ const acquire: Measure = {
       return await timeOf(async () => {
         await member.register(role)
         await member.lookup(role)
-        await member.lease(await member.mint(role), leaseMs)
+        await member.lease(await member.bump(role), leaseMs)
       })
     }),
     library(async (role, client) => {
@@ -121,7 +121,7 @@ const acquire: Measure = {
       const startedAt = performance.now()
       await Promise.all([member.findCoordinator(role), member.end()])
       await Promise.all([member.register(role), member.lookup(role)])
-      await member.lease(await member.mint(role), leaseMs)
+      await member.lease(await member.bump(role), leaseMs)
       return performance.now() - startedAt
     }),
   ],
@@ -135,7 +135,7 @@ const renew: Measure = {
   ...rounds,
   subjects: [
     bare('lease', async (role, member) => {
-      const term = await member.mint(role)
+      const term = await member.bump(role)
       await member.lease(term, leaseMs)
       await delay(restMs)
       return await timeOf(() => member.lease(term, leaseMs))
@@ -158,16 +158,16 @@ const handOver: Measure = {
   ...rounds,
   subjects: [
     bare('epoch bump, vacate; lookup, epoch bump, lease', async (role, leader, next) => {
-      const term = await leader.mint(role)
+      const term = await leader.bump(role)
       await leader.lease(term, leaseMs)
       await delay(restMs)
       const end = await next.end()
       return await timeOf(async () => {
         const seen = next.untilCommitted(end)
-        await leader.vacate(await leader.mint(role, term.pair))
+        await leader.vacate(await leader.bump(role, term.pair))
         await seen
         await next.lookup(role)
-        await next.lease(await next.mint(role), leaseMs)
+        await next.lease(await next.bump(role), leaseMs)
       })
     }),
     library(async (role, first, second) => {
@@ -195,17 +195,17 @@ const failOver: Measure = {
     bare(
       'lookup, epoch bump, lease',
       async (role, leader, next) => {
-        const writtenAt = await leader.lease(await leader.mint(role), lostLeaseMs)
+        const writtenAt = await leader.lease(await leader.bump(role), lostLeaseMs)
         await delay(lostLeaseMs - (performance.now() - writtenAt))
         await next.lookup(role)
-        await next.lease(await next.mint(role), leaseMs)
+        await next.lease(await next.bump(role), leaseMs)
         return performance.now() - writtenAt - lostLeaseMs
       },
       failOverWarmUps,
     ),
     library(async (role, client, _, dead) => {
       await dead.meet(role)
-      const term = await dead.mint(role)
+      const term = await dead.bump(role)
       await dead.lease(term, leaseMs)
       // A lease counts from its receipt, so the next member has to wait already when the last one is written.
       const next = client.acquire(role)

@@ -190,7 +190,7 @@ function requestsAlone(load: Load): Subject {
       const { topic, transactionalId } = await placeOn(brokers)
       const member = await BareMember.open(brokers, topic)
       await member.meet(transactionalId)
-      const term = await member.mint(transactionalId)
+      const term = await member.bump(transactionalId)
       const value = randomBytes(load.bytes)
       return await inTransactions(
         load,

@@ -8,7 +8,7 @@
 
 import { sleep, wallNow } from '../../base/runtime.js'
 import { WarningLimit } from '../../base/warning-limit.js'
-import { mintUntilResponse, type Services, untilVacant, vacateDeposed } from '../../client/internals.js'
+import { bumpUntilResponse, type Services, untilVacant, vacateDeposed } from '../../client/internals.js'
 import { parseRole, type Role } from '../../format/names.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { abortHanging, asHanging, type OpenTransaction, openTransactionsIn } from '../../kafka/requests/hanging.js'
@@ -63,7 +63,7 @@ export function watchHangingTransactions(services: Services, log: FleetLog): () 
   // which fences the member. If the member is alive, it gets a new token and keeps its entities.
   async function abort(role: Role, transactions: readonly OpenTransaction[]): Promise<void> {
     const coordination = await services.log(deadline())
-    const pair = await mintUntilResponse(services, role, deadline())
+    const pair = await bumpUntilResponse(services, role, deadline())
     if (pair === undefined) return
     await abortHanging(services.cluster, role, pair, transactions, untilVacant(services))
     for (const one of transactions) {

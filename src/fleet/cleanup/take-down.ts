@@ -1,5 +1,5 @@
 /** Fences a dead member, and then deletes its lease, its registration and its rows in one transaction. */
-import { type CoordinationLog, mintUntilResponse, type Services, untilVacant, vacate } from '../../client/internals.js'
+import { bumpUntilResponse, type CoordinationLog, type Services, untilVacant, vacate } from '../../client/internals.js'
 import { memberRole } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
@@ -18,16 +18,16 @@ export async function takeDown(
   { services, log, coordination }: FleetLogs,
   peer: MemberId,
   isDead: () => boolean,
-  mintBy: Deadline,
+  bumpBy: Deadline,
 ): Promise<boolean> {
   const role = memberRole(log.view.fleet, peer)
   const rows = rowWriter(log.view.fleet, services.runtime)
   // The lookup waits out an absence of the peer's coordinator, which would also explain why the peer has not renewed.
-  await services.minting.describeTransaction(role, mintBy, 'Write')
+  await services.epochBumps.describeTransaction(role, bumpBy, 'Write')
   // If the peer has renewed or rejoined, fencing it would hit a live member.
-  await Promise.all([coordination.readToEnd(role, mintBy), log.readToEnd(mintBy)])
+  await Promise.all([coordination.readToEnd(role, bumpBy), log.readToEnd(bumpBy)])
   if (!isDead()) return false
-  const pair = await mintUntilResponse(services, role, mintBy)
+  const pair = await bumpUntilResponse(services, role, bumpBy)
   // Another process bumped the peer's epoch meanwhile: either another evicting member, or the peer, which is alive.
   if (pair === undefined) return false
   const deadline = untilVacant(services)

@@ -3,8 +3,8 @@ import type { Runtime } from '../../base/runtime.js'
 import type { ClusterConnection } from './connection.js'
 import { Coordinators } from './coordinator.js'
 import { type Deadline, growingMs } from './deadline.js'
+import { EpochBumps } from './epoch-bump.js'
 import { Metadata } from './metadata.js'
-import { Minting } from './mint.js'
 import { OffsetRequests } from './offset-requests.js'
 import { RequestLimits } from './request-limits.js'
 
@@ -22,7 +22,7 @@ export interface Cluster extends ClusterSettings {
   readonly connection: ClusterConnection
   readonly metadata: Metadata
   readonly coordinators: Coordinators
-  readonly minting: Minting
+  readonly epochBumps: EpochBumps
   readonly offsetRequests: OffsetRequests
   readonly requestLimits: RequestLimits
   /** A deadline that leaves time for so many requests in a row, from now. */
@@ -43,7 +43,7 @@ export function clusterOf(connection: ClusterConnection, settings: ClusterSettin
     connection,
     metadata: new Metadata(connection, runtime),
     coordinators,
-    minting: new Minting({ connection, coordinators, runtime }),
+    epochBumps: new EpochBumps({ connection, coordinators, runtime }),
     offsetRequests: new OffsetRequests(connection),
     requestLimits: new RequestLimits(connection, runtime),
     deadline(requests, signal) {

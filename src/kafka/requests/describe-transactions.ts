@@ -10,9 +10,9 @@ import type { Cluster } from './cluster.js'
 import { RequestFailure } from './connection.js'
 import { transactionKey } from './coordinator.js'
 import { type Deadline, isPast } from './deadline.js'
+import { type TransactionLookup, transactionLookup } from './epoch-bump.js'
 import { dispositionOf } from './error-table.js'
 import { isOperatingFailure, throwIfPermanent, unauthorizedError } from './failures.js'
-import { type TransactionLookup, transactionLookup } from './mint.js'
 import { retryWithoutResponse } from './retry.js'
 import { maxItemsAtOnce, SharedRequests } from './shared-requests.js'
 import { settleUnknownIds } from './unknown-ids.js'
@@ -32,13 +32,13 @@ export class SharedLookups {
     this.#searches = new SharedRequests(cluster.runtime, (ids, deadline) => cluster.coordinators.findAll(ids, deadline))
   }
 
-  /** A role that the shared request did not answer is asked for alone. @throws as `Minting.describeTransaction`. */
+  /** A role that the shared request did not answer is asked for alone. @throws as `EpochBumps.describeTransaction`. */
   async lookUp(role: string, deadline: Deadline): Promise<TransactionLookup> {
     const lookup = await this.#share(role, deadline).catch((error: unknown) => {
       if (!isOperatingFailure(error)) throw error
     })
     if (lookup !== undefined && !isCoordinationError(lookup)) return lookup
-    return await this.#cluster.minting.describeTransaction(role, deadline)
+    return await this.#cluster.epochBumps.describeTransaction(role, deadline)
   }
 
   async #share(role: string, deadline: Deadline): Promise<ObservedLookup | undefined> {

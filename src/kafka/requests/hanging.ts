@@ -8,7 +8,7 @@
 import type { ActiveProducer } from './api-table.js'
 import type { Cluster } from './cluster.js'
 import type { Deadline } from './deadline.js'
-import type { ProducerPair } from './mint.js'
+import type { ProducerPair } from './epoch-bump.js'
 import { byLeader, mayRead, type Survey } from './survey.js'
 import { producerEpoch, Transaction } from './transaction.js'
 

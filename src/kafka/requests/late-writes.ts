@@ -9,8 +9,8 @@ import { instantOf, longestSince } from '../../base/runtime.js'
 import type { Cluster } from './cluster.js'
 import { transactionKey } from './coordinator.js'
 import { type Deadline, isPast } from './deadline.js'
+import { type BumpOutcome, LookupFailure, type ProducerPair, repeatLookups } from './epoch-bump.js'
 import { ownCode } from './error-table.js'
-import { LookupFailure, type MintOutcome, type ProducerPair, repeatLookups } from './mint.js'
 import { retry } from './retry.js'
 
 /** A lookup that took longer may have missed a take-over. Challengers have the same limit (I10, fresh knowledge). */
@@ -24,15 +24,15 @@ const freshLookupMs = 250
  * @throws LookupFailure when the deadline passes first.
  */
 export function raiseEpoch(
-  { runtime, coordinators, minting, transactionTimeoutMs }: Cluster,
+  { runtime, coordinators, epochBumps, transactionTimeoutMs }: Cluster,
   id: string,
   pair: ProducerPair,
   deadline: Deadline,
-): Promise<MintOutcome | undefined> {
+): Promise<BumpOutcome | undefined> {
   const notRaised = (cause?: unknown): Error => new LookupFailure(`Timed out fencing producer '${id}'`, cause)
-  let outcome: MintOutcome | undefined
+  let outcome: BumpOutcome | undefined
   return retry(runtime, deadline, repeatLookups, async () => {
-    const lock = await minting.takeLock(id, 'seal', deadline)
+    const lock = await epochBumps.takeLock(id, 'seal', deadline)
     try {
       const limitMs = Math.max(freshLookupMs, 2 * (lock.fastestLookupMs ?? 0))
       const askedAt = instantOf(runtime)
@@ -41,7 +41,7 @@ export function raiseEpoch(
       if (!found || producerId !== pair.producerId || producerEpoch !== pair.producerEpoch) return outcome
       const isStale = longestSince(runtime, askedAt) > limitMs
       if (isStale || state.startsWith('Prepare') || isPast(runtime, deadline)) throw notRaised()
-      outcome = await lock.mint(transactionTimeoutMs, coordinators.requestDeadline(deadline), pair)
+      outcome = await lock.bump(transactionTimeoutMs, coordinators.requestDeadline(deadline), pair)
       if (outcome.kind === 'failed' && !outcome.unknown) throw notRaised(outcome.cause)
       return outcome
     } finally {
@@ -59,7 +59,7 @@ export async function fenceGroups(
   deadline: Deadline,
 ): Promise<void> {
   const next = await raiseEpoch(cluster, transactionalId, pair, deadline)
-  if (next?.kind !== 'minted') return
+  if (next?.kind !== 'bumped') return
   const identity = { transactionalId, ...next.pair }
   const attempted = { operation: 'Write', resource: `transactional id '${transactionalId}'` }
   const key = transactionKey(transactionalId)

@@ -13,6 +13,7 @@ import { batchBytesOf, inBatches, nextSequence, recordCountOf } from './batches.
 import type { Cluster } from './cluster.js'
 import type { CoordinatorKey, Responded } from './coordinator.js'
 import type { Deadline } from './deadline.js'
+import type { ProducerPair } from './epoch-bump.js'
 import {
   dispositionOf,
   isCommitRefused,
@@ -25,7 +26,6 @@ import {
 import { isOperatingFailure, OperatingFailure, transportError, Unanswered } from './failures.js'
 import { fenceGroups, raiseEpoch } from './late-writes.js'
 import type { LostMarkers } from './lost-markers.js'
-import type { ProducerPair } from './mint.js'
 import { type PartitionBatch, type ProduceOutcome, produceUntilResponse } from './produce.js'
 import type { Compression, EncodedRecords, ProducedBatch, ProducedRecord } from './record-types.js'
 

@@ -10,12 +10,12 @@ import type { Services } from '../../client/internals.js'
 import { storeTransactionalId, writerHeader } from '../../format/fleet/store-rows.js'
 import { memberBytes, memberOfBytes } from '../../format/names.js'
 import type { TopicPartition } from '../../kafka/requests/at-leader.js'
+import { bumpTwice } from '../../kafka/requests/bump-twice.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
+import type { BumpLock, TransactionLookup } from '../../kafka/requests/epoch-bump.js'
 import { isUnknownTopic, refusalError } from '../../kafka/requests/error-table.js'
 import { OperatingFailure, transportError } from '../../kafka/requests/failures.js'
 import { abortHanging } from '../../kafka/requests/hanging.js'
-import type { MintLock, TransactionLookup } from '../../kafka/requests/mint.js'
-import { mintTwice } from '../../kafka/requests/mint-twice.js'
 import type { ProducedRecord } from '../../kafka/requests/record-types.js'
 import { type ProducerEpoch, producerEpoch, Transaction, TransactionFailure } from '../../kafka/requests/transaction.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
@@ -89,14 +89,14 @@ export class StoreWriter {
       if (lookup.state !== 'Ongoing' || lookup.producerEpoch !== producerEpoch) return false
       const message = `Aborting a transaction that '${member}' has left open in the lease store; ${runbook}`
       diagnostics.warn({ transactionalId }, message)
-      await lock.mint(this.#timeoutMs, coordinators.requestDeadline(deadline))
+      await lock.bump(this.#timeoutMs, coordinators.requestDeadline(deadline))
       diagnostics.emit('healed', { ...found, cause: 'left-open' })
       return false
     })
     if (!isMarkerLost) return
     const message = `Aborting a transaction of '${member}' in the lease store, because Kafka has left it without a marker; ${runbook}`
     diagnostics.warn({ transactionalId, offset: String(row.offset) }, message)
-    const { pair } = await this.#mint(transactionalId, deadline)
+    const { pair } = await this.#bump(transactionalId, deadline)
     await abortHanging(cluster, transactionalId, pair, [place], deadline)
     diagnostics.emit('healed', { ...found, cause: 'lost-marker' })
   }
@@ -105,7 +105,7 @@ export class StoreWriter {
     // Lets the other calls of this turn of the event loop join the transaction.
     await sleep(this.#services.runtime, 0, deadline.signal)
     if (this.#epoch === undefined || this.#epoch.taint !== undefined)
-      this.#epoch = await this.#mint(this.transactionalId, deadline)
+      this.#epoch = await this.#bump(this.transactionalId, deadline)
     const epoch = this.#epoch
     const transaction = new Transaction(this.#services.cluster, epoch)
     const end = (committed: boolean): Promise<void> =>
@@ -124,12 +124,12 @@ export class StoreWriter {
 
   // Gets a new producer epoch, which fences earlier processes with this member id. It bumps twice, because Kafka can
   // hand out the next epoch when a transaction ends, so an earlier process may hold the result of the first bump.
-  #mint(id: string, deadline: Deadline): Promise<ProducerEpoch> {
+  #bump(id: string, deadline: Deadline): Promise<ProducerEpoch> {
     return this.#afterLookup(id, deadline, async (lock) => {
-      const minted = await mintTwice(this.#services, lock, id, this.#timeoutMs, deadline, () => deadline)
-      if (minted.kind === 'minted') return producerEpoch(id, minted.pair)
-      if (minted.kind === 'failed') {
-        const { cause } = minted
+      const bumped = await bumpTwice(this.#services, lock, id, this.#timeoutMs, deadline, () => deadline)
+      if (bumped.kind === 'bumped') return producerEpoch(id, bumped.pair)
+      if (bumped.kind === 'failed') {
+        const { cause } = bumped
         throw new OperatingFailure(`InitProducerId failed for '${id}': ${String(cause)}`, { cause })
       }
       const message = `The transactional id '${id}' is busy; try again, and give each process its own memberId`
@@ -140,9 +140,9 @@ export class StoreWriter {
   async #afterLookup<T>(
     id: string,
     deadline: Deadline,
-    act: (lock: MintLock, lookup: TransactionLookup) => Promise<T>,
+    act: (lock: BumpLock, lookup: TransactionLookup) => Promise<T>,
   ): Promise<T> {
-    const lock = await this.#services.minting.takeLock(id, 'challenge', deadline)
+    const lock = await this.#services.epochBumps.takeLock(id, 'challenge', deadline)
     try {
       return await act(lock, await lock.describeTransaction(deadline))
     } finally {

@@ -23,9 +23,9 @@ import { compareIncarnations } from '../../format/headers.js'
 import type { Role } from '../../format/names.js'
 import { RequestFailure } from '../../kafka/requests/connection.js'
 import { type Deadline, pause } from '../../kafka/requests/deadline.js'
+import type { TransactionLookup } from '../../kafka/requests/epoch-bump.js'
 import { isCoordinatorUnready } from '../../kafka/requests/error-table.js'
 import { transportError, Unanswered } from '../../kafka/requests/failures.js'
-import type { TransactionLookup } from '../../kafka/requests/mint.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import type { ProducedRecord } from '../../kafka/requests/record-types.js'
 import { backoffMs, concurrentTransactionsDelayMs, untilAborted } from '../../kafka/requests/retry.js'
@@ -164,7 +164,7 @@ export class Campaign {
 
   /** Reads the partition to its end and becomes an incarnation. Returns the deadline of its last step. */
   async #begin(): Promise<Deadline> {
-    this.#services.minting.prepare(this.#role, this.#stepDeadline())
+    this.#services.epochBumps.prepare(this.#role, this.#stepDeadline())
     for (;;) {
       this.#stepBeganAt = this.#services.runtime.monotonicNow()
       try {
@@ -411,7 +411,10 @@ export class Campaign {
   /** A lease under a producer id that is new to the role counts only once a lookup names that id (I7, proven lease). */
   async #confirmCandidates(deadline: Deadline): Promise<void> {
     try {
-      this.#log.applyLookup(this.#role, await this.#services.minting.describeTransaction(this.#role, deadline, 'Write'))
+      this.#log.applyLookup(
+        this.#role,
+        await this.#services.epochBumps.describeTransaction(this.#role, deadline, 'Write'),
+      )
       this.#failures = 0
     } catch (error) {
       // The lookup has waited out its failures already, for two request timeouts.

@@ -11,7 +11,7 @@ import { isBeingFinished } from '../../election/lookup.js'
 import type { LeasePolicy } from '../../election/policy.js'
 import type { Role } from '../../format/names.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
-import type { TransactionLookup } from '../../kafka/requests/mint.js'
+import type { TransactionLookup } from '../../kafka/requests/epoch-bump.js'
 import { appendPlain } from '../../kafka/requests/plain-append.js'
 import type { ClientServices } from '../../services/services.js'
 import type { CoordinationLog } from '../../topics/coordination-log.js'
@@ -84,8 +84,8 @@ export class Outage {
    * @throws the failures of the cluster; the signal's reason.
    */
   async probe(deadline: Deadline): Promise<TransactionLookup | undefined> {
-    const { minting, cluster, settings, runtime } = this.#services
-    const lookup = await minting.describeTransaction(this.#role, deadline, 'Write')
+    const { epochBumps, cluster, settings, runtime } = this.#services
+    const lookup = await epochBumps.describeTransaction(this.#role, deadline, 'Write')
     if (isBeingFinished(lookup)) return lookup
     const partition = this.#log.partitionOf(this.#role)
     const records = [paddingRecord(partition, this.#log.partitions, runtime)]

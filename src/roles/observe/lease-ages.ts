@@ -26,9 +26,9 @@ import type { Node } from '../../kafka/requests/api-table.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
 import { transactionKey } from '../../kafka/requests/coordinator.js'
 import { type Deadline, withinTime } from '../../kafka/requests/deadline.js'
+import type { TransactionLookup } from '../../kafka/requests/epoch-bump.js'
 import { dispositionOf } from '../../kafka/requests/error-table.js'
 import { isOperatingFailure, OperatingFailure } from '../../kafka/requests/failures.js'
-import type { TransactionLookup } from '../../kafka/requests/mint.js'
 import { SharedRequests } from '../../kafka/requests/shared-requests.js'
 
 /** A role whose lease is of doubtful age, with a lookup that was sent after that lease was read. */

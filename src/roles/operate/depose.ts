@@ -10,10 +10,10 @@ import type { LeadershipStatus } from '../../election/status.js'
 import { holderOf } from '../../election/succession.js'
 import type { Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
+import { type Bumped, bumpTwice } from '../../kafka/requests/bump-twice.js'
 import { type Deadline, isPast, pause } from '../../kafka/requests/deadline.js'
+import { LookupFailure, type ProducerPair, type TransactionLookup } from '../../kafka/requests/epoch-bump.js'
 import { transportError } from '../../kafka/requests/failures.js'
-import { LookupFailure, type ProducerPair, type TransactionLookup } from '../../kafka/requests/mint.js'
-import { type Minted, mintTwice } from '../../kafka/requests/mint-twice.js'
 import { backoffMs, concurrentTransactionsDelayMs } from '../../kafka/requests/retry.js'
 import { isFencedFailure, missingPermissionIn } from '../../kafka/requests/transaction.js'
 import { replicationTimeoutMs } from '../../options/timeouts.js'
@@ -39,7 +39,7 @@ export async function deposeHolder(
     // There is nobody to depose, and a mint would make the next challenger wait for a stranger.
     if (status.state === 'vacant' && isExplained) return status
     if (only !== undefined && status.token?.equals(only) !== true) return status
-    const pair = await mintUntilResponse(services, role, deadline)
+    const pair = await bumpUntilResponse(services, role, deadline)
     // Undefined: another member minted in between. That deposed the holder as well, and the next lease is that
     // member's.
     if (pair !== undefined) await vacateDeposed(services, log, role, pair)
@@ -51,7 +51,7 @@ export async function deposeHolder(
 }
 
 /** Deposes whoever holds the role, by two mints. Undefined = somebody else minted after the first one. */
-export async function mintUntilResponse(
+export async function bumpUntilResponse(
   services: Services,
   role: Role,
   deadline: Deadline,
@@ -59,12 +59,12 @@ export async function mintUntilResponse(
   const { runtime } = services
   let busySince: number | undefined
   for (let failures = 0, busy = 0; ; ) {
-    const { minted, lookup } = await mintUnderLock(services, role, deadline)
-    if (minted.kind === 'minted') return minted.pair
-    if (minted.kind === 'overtaken') return undefined
+    const { bumped, lookup } = await bumpUnderLock(services, role, deadline)
+    if (bumped.kind === 'bumped') return bumped.pair
+    if (bumped.kind === 'overtaken') return undefined
     let delayMs: number
-    if (minted.kind === 'failed') {
-      if (isPast(runtime, deadline)) throw minted.cause
+    if (bumped.kind === 'failed') {
+      if (isPast(runtime, deadline)) throw bumped.cause
       busySince = undefined
       delayMs = backoffMs(runtime, failures++)
     } else {
@@ -81,23 +81,23 @@ export async function mintUntilResponse(
 }
 
 /** Takes a turn for each attempt: other roles wait for the same broker, and the coordinator may move. */
-async function mintUnderLock(
+async function bumpUnderLock(
   services: Services,
   role: Role,
   deadline: Deadline,
-): Promise<{ readonly minted: Minted; readonly lookup?: TransactionLookup }> {
-  const lock = await services.minting.takeLock(role, 'challenge', deadline)
+): Promise<{ readonly bumped: Bumped; readonly lookup?: TransactionLookup }> {
+  const lock = await services.epochBumps.takeLock(role, 'challenge', deadline)
   try {
     const lookup = await lock.describeTransaction(deadline)
-    if (isBeingFinished(lookup)) return { minted: { kind: 'busy' }, lookup }
+    if (isBeingFinished(lookup)) return { bumped: { kind: 'busy' }, lookup }
     deadline.signal?.throwIfAborted()
     const { transactionTimeoutMs } = services.settings.policy
     return {
-      minted: await mintTwice(services, lock, role, transactionTimeoutMs, deadline, () => untilVacant(services)),
+      bumped: await bumpTwice(services, lock, role, transactionTimeoutMs, deadline, () => untilVacant(services)),
     }
   } catch (error) {
     if (!(error instanceof LookupFailure)) throw error
-    return { minted: { kind: 'failed', cause: error } }
+    return { bumped: { kind: 'failed', cause: error } }
   } finally {
     lock.release()
   }

@@ -8,7 +8,7 @@ import { withSignal } from '../../base/linked-signal.js'
 import { isTimeoutAbort } from '../../election/lookup.js'
 import type { LossSeen } from '../../election/loss.js'
 import type { FencingToken } from '../../format/token.js'
-import type { TransactionLookup } from '../../kafka/requests/mint.js'
+import type { TransactionLookup } from '../../kafka/requests/epoch-bump.js'
 import type { Services } from '../../services/services.js'
 import { fencedError, supersededError } from '../term-errors.js'
 import type { WonTerm } from './won-term.js'
@@ -28,7 +28,7 @@ export async function inquireFence(
   details: TermDetails,
   { seenInLog, confirmedMsAgo }: LossKnown,
 ): Promise<CoordinationError> {
-  const { runtime, minting } = services
+  const { runtime, epochBumps } = services
   const { role, log, token, policy } = won
   const mayHaveTimedOut = confirmedMsAgo >= policy.transactionTimeoutMs
   const timeout = new AbortController()
@@ -42,7 +42,7 @@ export async function inquireFence(
     await log.readToEnd(role, deadline)
     const found = lossError(details, seenInLog())
     if (found !== undefined) return found
-    const lookup = await minting.describeTransaction(role, deadline)
+    const lookup = await epochBumps.describeTransaction(role, deadline)
     log.applyLookup(role, lookup)
     return lossError(details, seenInLog()) ?? fencedError(details, reasonOf(lookup, token, mayHaveTimedOut))
   }

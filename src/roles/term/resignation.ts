@@ -9,7 +9,7 @@
 import { registrationOf } from '../../election/role-state.js'
 import { compareIncarnations } from '../../format/headers.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
-import { mintExpecting, type ProducerPair } from '../../kafka/requests/mint.js'
+import { bumpExpecting, type ProducerPair } from '../../kafka/requests/epoch-bump.js'
 import { abortStrayTransaction } from '../../kafka/requests/transaction.js'
 import type { Services } from '../../services/services.js'
 import { vacate } from '../vacate.js'
@@ -17,15 +17,15 @@ import type { WonTerm } from './won-term.js'
 
 /** Mints once more with the term's own pair as expected (I3, own token). Undefined = somebody else minted first. */
 export async function seal(
-  { minting, coordinators, cluster }: Services,
+  { epochBumps, coordinators, cluster }: Services,
   { role, token, epoch, policy }: WonTerm,
   deadline: Deadline,
 ): Promise<ProducerPair | undefined> {
   // While a transaction is open, transaction version 0 answers the seal as if somebody else had minted.
   await abortStrayTransaction(cluster, epoch, deadline)
-  const lock = await minting.takeLock(role, 'seal', deadline)
+  const lock = await epochBumps.takeLock(role, 'seal', deadline)
   try {
-    return await mintExpecting(coordinators, role, token, policy.transactionTimeoutMs, deadline)
+    return await bumpExpecting(coordinators, role, token, policy.transactionTimeoutMs, deadline)
   } finally {
     lock.release()
   }

@@ -14,7 +14,7 @@ import type { Receipt } from '../../election/receipt.js'
 import { roster } from '../../election/succession.js'
 import type { MemberId, Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
-import type { ProducerPair } from '../../kafka/requests/mint.js'
+import type { ProducerPair } from '../../kafka/requests/epoch-bump.js'
 import { Producer } from '../../producer/producer.js'
 import type { TermHealth } from '../../services/health.js'
 import { rememberEndedToken } from '../../services/role-memory.js'
@@ -304,7 +304,7 @@ export class Term {
     if (this.#isLookupInFlight) return
     this.#isLookupInFlight = true
     try {
-      const lookup = await this.#services.minting.describeTransaction(this.role, {
+      const lookup = await this.#services.epochBumps.describeTransaction(this.role, {
         expiresAt: this.#clock.deadline,
         signal: this.#over.signal,
       })

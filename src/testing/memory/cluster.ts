@@ -81,7 +81,7 @@ const checkTakeOver = optionChecker<TakeOver>(
   toleratesAllButNull,
 )
 
-const mintTimeoutMs = 60_000
+const bumpTimeoutMs = 60_000
 const host = 'memory.invalid'
 const firstPort = 9_092
 
@@ -287,7 +287,7 @@ export class MemoryCluster implements ServingCluster {
     const request = {
       api: 'InitProducerId',
       transactionalId,
-      transactionTimeoutMs: mintTimeoutMs,
+      transactionTimeoutMs: bumpTimeoutMs,
       producerId: -1n,
       producerEpoch: -1,
     } as const

@@ -16,9 +16,9 @@ import { consumerOffsetsTopic, type MemoryTopics, transactionStateTopic } from '
 import {
   type CoordinatorDecision,
   completedState,
+  decideBump,
   decideEnd,
   decideEnlist,
-  decideMint,
   type EnlistedPartition,
   fencedState,
   freshState,
@@ -119,7 +119,7 @@ export class TransactionCoordinators {
     }
     const entry = this.#find(transactionalId) ?? this.#make(nodeId, transactionalId, transactionTimeoutMs)
     if (entry.writing !== undefined) return refuse(code.concurrentTransactions)
-    const decision = decideMint(entry.state, producerId < 0n ? undefined : { producerId, producerEpoch }, {
+    const decision = decideBump(entry.state, producerId < 0n ? undefined : { producerId, producerEpoch }, {
       timeoutMs: transactionTimeoutMs,
       nowMs: this.#wallNow(),
       transactionVersion: this.#options.transactionVersion,
@@ -133,8 +133,8 @@ export class TransactionCoordinators {
     if (decision.kind === 'response') return { errorCode: code.none, ...decision.pair }
     const errorCode = await this.#write(entry, decision.next)
     if (errorCode !== code.none) return refuse(errorCode)
-    const { producerId: mintedId, producerEpoch: mintedEpoch } = decision.next
-    return { errorCode: code.none, producerId: mintedId, producerEpoch: mintedEpoch }
+    const { producerId: bumpedId, producerEpoch: bumpedEpoch } = decision.next
+    return { errorCode: code.none, producerId: bumpedId, producerEpoch: bumpedEpoch }
   }
 
   /**

@@ -111,7 +111,7 @@ export function partitionKey({ topic, partition }: EnlistedPartition): string {
  * InitProducerId. `expected` is the pair that the client believes to be current, if it sent one; `allocate` gives a new
  * producer id.
  */
-export function decideMint(
+export function decideBump(
   current: TransactionalState,
   expected: Pair | undefined,
   context: {
@@ -132,7 +132,7 @@ export function decideMint(
   if (current.state === 'Ongoing') {
     return { kind: 'fence', next: fencedState(current, context.transactionVersion, context.nowMs) }
   }
-  const minted = (
+  const bumped = (
     pair: Pair,
     lastProducerEpochNow: number,
     previousProducerId: bigint = current.previousProducerId,
@@ -152,16 +152,16 @@ export function decideMint(
   })
   if (isExhausted && (expected === undefined || expected.producerEpoch === producerEpoch)) {
     const rotated = { producerId: context.allocate(), producerEpoch: 0 }
-    return minted(rotated, expected?.producerEpoch ?? noEpoch, current.producerId)
+    return bumped(rotated, expected?.producerEpoch ?? noEpoch, current.producerId)
   }
   const { producerId } = current
-  if (producerEpoch === noEpoch) return minted({ producerId, producerEpoch: 0 }, noEpoch)
-  if (expected === undefined) return minted({ producerId, producerEpoch: producerEpoch + 1 }, noEpoch)
+  if (producerEpoch === noEpoch) return bumped({ producerId, producerEpoch: 0 }, noEpoch)
+  if (expected === undefined) return bumped({ producerId, producerEpoch: producerEpoch + 1 }, noEpoch)
   if (expected.producerEpoch === producerEpoch) {
-    return minted({ producerId, producerEpoch: producerEpoch + 1 }, producerEpoch)
+    return bumped({ producerId, producerEpoch: producerEpoch + 1 }, producerEpoch)
   }
   // The client repeats the request that minted the current epoch.
-  if (expected.producerEpoch === lastProducerEpoch) return minted({ producerId, producerEpoch }, lastProducerEpoch)
+  if (expected.producerEpoch === lastProducerEpoch) return bumped({ producerId, producerEpoch }, lastProducerEpoch)
   return refused(code.producerFenced)
 }
 

@@ -55,9 +55,9 @@ test('the first member that is back after a long outage gives the others time to
 
 test('a member that comes back while the mint of its eviction is on its way keeps its entities', async () => {
   const [back] = [await joinWatched('a'), await joinWatched('b')]
-  const mint = cluster.rule({ api: 'InitProducerId', when: isOf('a') }, { do: 'delay', ms: 4_000 })
+  const bump = cluster.rule({ api: 'InitProducerId', when: isOf('a') }, { do: 'delay', ms: 4_000 })
   back.link.cut()
-  await clock.settle(mint.hit())
+  await clock.settle(bump.hit())
   back.link.heal()
   await clock.advance(2 * leaseMs)
   expect(evictions()).toBe(0)

@@ -70,7 +70,7 @@ describe('a session', () => {
     await claim(member)
     const { session } = member
     await clock.settle(
-      internalsOf(client).services.minting.describeTransaction('x', { expiresAt: clock.monotonicNow() + 1_000 }),
+      internalsOf(client).services.epochBumps.describeTransaction('x', { expiresAt: clock.monotonicNow() + 1_000 }),
     )
     const other = newClient({ memberId: 'operator' })
     await clock.settle(other.depose(memberRole(fleet, parseMemberId('one'))))

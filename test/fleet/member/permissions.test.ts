@@ -95,9 +95,9 @@ describe.each(Object.entries(denials))('without %s', (_, begin) => {
     await clock.advance(20_000)
     expect(await durationOf(how === 'leave' ? fleet.leave() : a.client.close())).toBeLessThan(100)
     denial.remove()
-    const mints = cluster.rule({ api: 'InitProducerId' }, { do: 'drop' })
+    const bumps = cluster.rule({ api: 'InitProducerId' }, { do: 'drop' })
     await clock.advance(30_000)
-    expect(mints.treated).toEqual([])
+    expect(bumps.treated).toEqual([])
     expect(a.warnings.filter((text) => text.includes('for good'))).toEqual([])
   })
 
@@ -130,9 +130,9 @@ test.each([
   const [{ client, warnings }, denial] = [processOf('a'), begin()]
   expect(await failure(Account.serve({ client }))).toMatchObject(unauthorized)
   denial.remove()
-  const mints = cluster.rule({ api: 'InitProducerId' }, { do: 'drop' })
+  const bumps = cluster.rule({ api: 'InitProducerId' }, { do: 'drop' })
   await clock.advance(30_000)
-  expect(mints.treated).toEqual([])
+  expect(bumps.treated).toEqual([])
   expect(warnings.filter((text) => text.includes('This member'))).toEqual([])
 })
 

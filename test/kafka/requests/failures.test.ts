@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { coordinationError } from '../../../src/base/errors.js'
 import { RequestFailure } from '../../../src/kafka/requests/connection.js'
+import { LookupFailure } from '../../../src/kafka/requests/epoch-bump.js'
 import { transportError, Unanswered } from '../../../src/kafka/requests/failures.js'
-import { LookupFailure } from '../../../src/kafka/requests/mint.js'
 import { TransactionFailure } from '../../../src/kafka/requests/transaction.js'
 
 describe('transportError', () => {

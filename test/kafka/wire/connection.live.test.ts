@@ -66,13 +66,13 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
   const firstError = (response: ApiResponse<'AddPartitionsToTxn'>): number =>
     response.topics[0]?.partitions[0]?.errorCode ?? 0
 
-  async function mint(): Promise<{ transactionalId: string; producerId: bigint; producerEpoch: number }> {
+  async function bump(): Promise<{ transactionalId: string; producerId: bigint; producerEpoch: number }> {
     const find: ApiRequest<'FindCoordinator'> = { api: 'FindCoordinator', keyType: 'transaction', key: role }
     transactionCoordinator = (await ready(() => send(find), errorCode)).node
     const pair = { producerId: -1n, producerEpoch: -1, transactionTimeoutMs: 30_000 }
-    const minted = await ready(() => send({ api: 'InitProducerId', transactionalId: role, ...pair }, 'mint'), errorCode)
-    expect(minted.errorCode).toBe(0)
-    return { transactionalId: role, producerId: minted.producerId, producerEpoch: minted.producerEpoch }
+    const bumped = await ready(() => send({ api: 'InitProducerId', transactionalId: role, ...pair }, 'mint'), errorCode)
+    expect(bumped.errorCode).toBe(0)
+    return { transactionalId: role, producerId: bumped.producerId, producerEpoch: bumped.producerEpoch }
   }
 
   async function highWatermark(): Promise<bigint> {
@@ -165,7 +165,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
   })
 
   test('a committed transaction’s records, marker and offsets can be read back', async () => {
-    const identity = await mint()
+    const identity = await bump()
     const start = await highWatermark()
 
     const add: ApiRequest<'AddPartitionsToTxn'> = {
@@ -262,7 +262,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
   })
 
   test('abort and commit write their markers without an epoch bump, and a stale epoch gets error 90', async () => {
-    const identity = await mint()
+    const identity = await bump()
     const add: ApiRequest<'AddPartitionsToTxn'> = {
       api: 'AddPartitionsToTxn',
       ...identity,
@@ -297,7 +297,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     })
     expect(firstError(await send(add))).toBe(90)
     expect((await send({ api: 'EndTxn', ...identity, committed: true })).errorCode).toBe(90)
-    await mint()
+    await bump()
     expect((await send(expected, 'mint')).errorCode).toBe(90)
   })
 
@@ -310,7 +310,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
       producerEpoch: -1,
       transactionTimeoutMs: 30_000,
     }
-    await mint()
+    await bump()
     const before = await send(lookup, 'mint')
     const looking = send(lookup, 'mint')
     await expect(send(plain, 'mint', { onlyIfIdle: true })).rejects.toMatchObject({
@@ -318,8 +318,8 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     })
     const after = await looking
     expect(after.transactions[0]?.producerEpoch).toBe(before.transactions[0]?.producerEpoch)
-    const minted = await send(plain, 'mint', { onlyIfIdle: true })
-    expect(minted).toEqual({
+    const bumped = await send(plain, 'mint', { onlyIfIdle: true })
+    expect(bumped).toEqual({
       errorCode: 0,
       producerId: after.transactions[0]?.producerId,
       producerEpoch: (after.transactions[0]?.producerEpoch ?? 0) + 1,

@@ -264,13 +264,13 @@ describe('connections', () => {
     const runtime = new ManualClock()
     const { broker, send } = await setUp({ script: responding, runtime })
     await send('mint')
-    const [mint] = broker.sockets
+    const [bump] = broker.sockets
     await send('work')
     await runtime.advance(59_000)
     await send('mint')
     await runtime.advance(59_999)
     expect(await send('mint', { onlyIfIdle: true })).toEqual({ errorCode: 0 })
-    const closed = new Promise<void>((resolve) => mint?.once('close', () => resolve()))
+    const closed = new Promise<void>((resolve) => bump?.once('close', () => resolve()))
     await runtime.advance(60_000)
     await closed
     expect(broker.sockets).toHaveLength(2)

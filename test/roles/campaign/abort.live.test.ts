@@ -22,7 +22,7 @@ interface Step {
   /** The topic is not there yet. */
   readonly newTopic?: true
   /** It may have minted by then. */
-  readonly mints?: true
+  readonly bumps?: true
 }
 
 const steps: readonly Step[] = [
@@ -34,10 +34,10 @@ const steps: readonly Step[] = [
   { name: 'Produce of the registration', match: { api: 'Produce' } },
   { name: 'FindCoordinator', match: { api: 'FindCoordinator' } },
   { name: 'DescribeTransactions', match: { api: 'DescribeTransactions' } },
-  { name: 'InitProducerId', match: { api: 'InitProducerId' }, mints: true },
-  { name: 'AddPartitionsToTxn', match: { api: 'AddPartitionsToTxn' }, mints: true },
-  { name: 'Produce of the lease', match: { api: 'Produce', skip: 1 }, mints: true },
-  { name: 'EndTxn', match: { api: 'EndTxn' }, mints: true },
+  { name: 'InitProducerId', match: { api: 'InitProducerId' }, bumps: true },
+  { name: 'AddPartitionsToTxn', match: { api: 'AddPartitionsToTxn' }, bumps: true },
+  { name: 'Produce of the lease', match: { api: 'Produce', skip: 1 }, bumps: true },
+  { name: 'EndTxn', match: { api: 'EndTxn' }, bumps: true },
 ]
 
 describeWithKafka('acquire aborted', { nodes: 1, transactionVersion: 2 }, (cluster) => {
@@ -61,7 +61,7 @@ describeWithKafka('acquire aborted', { nodes: 1, transactionVersion: 2 }, (clust
     { fault: 'hold', state: 'is on its way' },
     { fault: 'holdAnswer', state: 'was applied and is not answered' },
   ] as const)('while a request $state', ({ fault }) => {
-    test.concurrent.each(steps)('$name', async ({ match, newTopic, mints }) => {
+    test.concurrent.each(steps)('$name', async ({ match, newTopic, bumps }) => {
       const { bootstrap } = cluster()
       const role = freshName('aborted')
       const on = newTopic === undefined ? topic : freshName('coordination')
@@ -88,7 +88,7 @@ describeWithKafka('acquire aborted', { nodes: 1, transactionVersion: 2 }, (clust
         const leadership = await successor.acquire(role)
         expect(performance.now() - startedAt, 'at most one lease is waited for').toBeLessThan(2 * leaseMs)
 
-        if (mints === undefined) {
+        if (bumps === undefined) {
           expect(leadership.token.producerEpoch, 'nobody but the successor minted').toBe(0)
         }
 

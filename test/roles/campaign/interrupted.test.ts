@@ -10,11 +10,11 @@ import { always, probedClient } from '../probed-client.js'
 useCluster()
 
 test.each([
-  { api: 'Produce', terms: 0, mints: false },
-  { api: 'DescribeTransactions', terms: 0, mints: false },
-  { api: 'AddPartitionsToTxn', terms: 0, mints: true },
-  { api: 'EndTxn', terms: 1, mints: true },
-] as const)('an abort during $api rejects promptly, and leaves the role free', async ({ api, terms, mints }) => {
+  { api: 'Produce', terms: 0, bumps: false },
+  { api: 'DescribeTransactions', terms: 0, bumps: false },
+  { api: 'AddPartitionsToTxn', terms: 0, bumps: true },
+  { api: 'EndTxn', terms: 1, bumps: true },
+] as const)('an abort during $api rejects promptly, and leaves the role free', async ({ api, terms, bumps }) => {
   const { client, connection } = probedClient('a')
   const stop = new AbortController()
   const rule = cluster.rule({ api }, { do: 'delay', ms: 800 })
@@ -24,7 +24,7 @@ test.each([
   expect(await durationOf(outcome)).toBeLessThanOrEqual(150)
   expect(await outcome).toBe(stop.signal.reason)
   await clock.settle(client.close())
-  expect(connection.of('InitProducerId').length > 0).toBe(mints)
+  expect(connection.of('InitProducerId').length > 0).toBe(bumps)
   expect(cluster.transactionalId('pump')?.state).not.toBe('Ongoing')
   expect(await clock.settle(newClient().describe('pump'))).toMatchObject({ state: 'vacant', roster: [] })
   expect(await clock.settle(newClient().history('pump'))).toHaveLength(terms)

@@ -16,7 +16,7 @@ import { kafkaAt } from '../../support/kafkajs.js'
 import type { Campaign } from '../../support/live-member.js'
 import { Member } from '../../support/live-member.js'
 import { silentLogger } from '../../support/logger.js'
-import { mintByHand } from '../../support/lookup.js'
+import { bumpByHand } from '../../support/lookup.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 import { makeTopics } from '../../support/topics.js'
 
@@ -119,7 +119,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
         { signal: stop.signal },
       )
       const first = await works.term(1)
-      await mintByHand(cluster().bootstrap, role)
+      await bumpByHand(cluster().bootstrap, role)
       await expect(write(first.leadership, 'after a mint')).rejects.toMatchObject({
         code: 'FENCED',
         reason: 'external-mint',
@@ -139,7 +139,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
 
       for (const n of [2, 3]) {
         const lost = await works.term(n)
-        await mintByHand(cluster().bootstrap, role)
+        await bumpByHand(cluster().bootstrap, role)
         await expect(lost.leadership.renew()).rejects.toMatchObject({ code: 'FENCED' })
         expect((await works.term(n + 1)).leadership.term).toBeGreaterThan(lost.leadership.term)
       }
@@ -166,7 +166,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
         }
       })
       await works.term(1)
-      await mintByHand(cluster().bootstrap, role)
+      await bumpByHand(cluster().bootstrap, role)
       expect(await leading).toBe('second')
       expect(works.maxRunning).toBe(1)
     })

@@ -45,7 +45,7 @@ describeWithKafka('twelve processes on a free role', { nodes: 1, transactionVers
       const { bootstrap } = cluster()
       const role = freshName('race')
       const led: { token: string; term: bigint }[] = []
-      const mints: number[] = []
+      const bumps: number[] = []
       const firstLedMs: number[] = []
       for (let round = 0; round < count; round++) {
         const before = await describeRoles(bootstrap, role)
@@ -59,7 +59,7 @@ describeWithKafka('twelve processes on a free role', { nodes: 1, transactionVers
         const leader = campaigns.find((_campaign, index) => `m${index}-${round}` === holder)
         if (leader === undefined) throw new Error(`'${holder}' is none of this round's members`)
         await Promise.all(campaigns.filter((campaign) => campaign !== leader).map((campaign) => campaign.stop()))
-        mints.push(mintsBetween(before, await describeRoles(bootstrap, role)))
+        bumps.push(bumpsBetween(before, await describeRoles(bootstrap, role)))
 
         expect(await leader.stop()).toBe('resigned')
         const wins = (await Promise.all(campaigns.map(({ term }) => term))).filter((term) => term !== undefined)
@@ -76,9 +76,9 @@ describeWithKafka('twelve processes on a free role', { nodes: 1, transactionVers
       expect(new Set(terms).size).toBe(terms.length)
       expect(order.length).toBeGreaterThanOrEqual(count)
       expect(order).toEqual(led.sort((a, b) => Number(a.term - b.term)))
-      for (const mint of mints) {
-        expect(mint, 'the first').toBeGreaterThanOrEqual(1)
-        expect(mint, 'at most three more').toBeLessThanOrEqual(4)
+      for (const bump of bumps) {
+        expect(bump, 'the first').toBeGreaterThanOrEqual(1)
+        expect(bump, 'at most three more').toBeLessThanOrEqual(4)
       }
 
       const written = await readCommittedLog(bootstrap, commands)
@@ -90,7 +90,7 @@ describeWithKafka('twelve processes on a free role', { nodes: 1, transactionVers
       expect(new Set(writtenTerms)).toEqual(new Set(terms))
 
       tell(
-        `${count} rounds of ${processes}: ${order.length} terms, mints a round ${[...mints].sort((a, b) => a - b).join(' ')}, ` +
+        `${count} rounds of ${processes}: ${order.length} terms, mints a round ${[...bumps].sort((a, b) => a - b).join(' ')}, ` +
           `first leads after ${firstLedMs.map((ms) => ms.toFixed(0)).join(' ')} ms`,
       )
     },
@@ -112,7 +112,7 @@ async function everybodyWaits(observer: CoordinationClient, role: string): Promi
 }
 
 /** Each mint of a transactional id is one step of its epoch, which begins at 0. */
-function mintsBetween(before: CoordinatorView, after: CoordinatorView): number {
+function bumpsBetween(before: CoordinatorView, after: CoordinatorView): number {
   if (!after.found) throw new Error('the coordinator knows no producer of the role')
   if (!before.found) return after.producerEpoch + 1
   if (before.producerId !== after.producerId) throw new Error('the producer id was rotated: mints cannot be counted')

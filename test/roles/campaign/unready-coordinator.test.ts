@@ -124,8 +124,8 @@ test('progress starts the wait anew', async () => {
 })
 
 test('tryAcquire ends although errors and progress take turns', async () => {
-  let mints = 0
-  cluster.rule({ api: 'InitProducerId', when: () => mints++ % 4 > 0, times: always }, { do: 'answer', errorCode: 16 })
+  let bumps = 0
+  cluster.rule({ api: 'InitProducerId', when: () => bumps++ % 4 > 0, times: always }, { do: 'answer', errorCode: 16 })
   cluster.rule({ api: 'InitProducerId', times: always }, { do: 'answer', errorCode: 51 })
   await expectRejection(newClient({ leaseMs: 3_000, requestTimeoutMs: 1_000 }).tryAcquire(role), 7_000, 7_500)
 })

@@ -21,7 +21,7 @@ import { kafkaHas, kinds } from '../../support/kinds.js'
 import { LiveClients } from '../../support/live.js'
 import { guardedTopic, Member, oneRecord } from '../../support/live-member.js'
 import { silentLogger } from '../../support/logger.js'
-import { describeRoles, mintByHand } from '../../support/lookup.js'
+import { bumpByHand, describeRoles } from '../../support/lookup.js'
 import { JavaMember } from '../../system/interop/java-member.js'
 
 const hourMs = 3_600_000
@@ -130,7 +130,7 @@ describe.each([...kinds(), ...kinds({ nodes: 3 })])('$name', ({ kind }) => {
       await clients.newClient().acquire(stage.role)
       await delay(agedMs)
       expect(await judgedStates(stage)).toEqual(dated('held'))
-      await mintByHand(stage.bootstrap, stage.role)
+      await bumpByHand(stage.bootstrap, stage.role)
       expect(await judgedStates(stage, false)).toEqual(['unproven'])
     })
 
@@ -210,7 +210,7 @@ describe.each([...kinds(), ...kinds({ nodes: 3 })])('$name', ({ kind }) => {
       await leader.acquire(stage.role)
       const neighbours = Array.from({ length: 12 }, () => freshName('neighbour'))
       for (const role of neighbours) await leader.acquire(role)
-      await mintByHand(stage.bootstrap, stage.role)
+      await bumpByHand(stage.bootstrap, stage.role)
       const observer = clients.newClient()
       // On a slow machine, the first call's measurement ends after the call.
       await observer.roles()

@@ -152,7 +152,7 @@ describe('depose', () => {
     const deposed = depose(given, operator)
     await given.runtime.advance(3_000)
     const other = watched(
-      operator.minting.describeTransaction('another', { expiresAt: given.runtime.monotonicNow() + 500 }),
+      operator.epochBumps.describeTransaction('another', { expiresAt: given.runtime.monotonicNow() + 500 }),
     )
     await given.runtime.advance(500)
     expect(other.now()).toMatchObject({ state: 'fulfilled' })

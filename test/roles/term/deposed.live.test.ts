@@ -13,7 +13,7 @@ import {
   oneRecord,
   valuesOf,
 } from '../../support/live-member.js'
-import { describeRoles, lookWhenFinished, mintByHand } from '../../support/lookup.js'
+import { bumpByHand, describeRoles, lookWhenFinished } from '../../support/lookup.js'
 import type { Command } from '../../support/programs/member.js'
 
 /** A lease that outlives every test here, so that its holder is alive and well when it is deposed. */
@@ -227,7 +227,7 @@ describeOnBothVersions('a deposed leader', (cluster) => {
     // Less patient than the others: it waits for the stranger by the same clock.
     const leader = await Member.start({ brokers: bootstrap, memberId: 'leader', ...lease, clockRate: 0.25 })
     const { token, term } = await leader.acquire(role)
-    await mintByHand(bootstrap, role)
+    await bumpByHand(bootstrap, role)
     const error = await leader.failureOf({ do: 'send', role, record: oneRecord(topic, 'stale') })
     expect(error).toMatchObject({ code: 'FENCED', reason: 'external-mint', token, term })
     expect(error).not.toHaveProperty('successor')

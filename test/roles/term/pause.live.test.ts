@@ -88,9 +88,9 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
       await stopBetweenTransactions(asleep, role)
       leading = await standby
       await awake.call({ do: 'send', role, record: oneRecord(topic, `${round}`) })
-      const minted = await pairOf(role)
-      expect({ id: minted.id, epoch: minted.epoch }).toEqual({ id: pair.id, epoch: pair.epoch + 1 })
-      expect(minted.text).toBe(leading.token)
+      const bumped = await pairOf(role)
+      expect({ id: bumped.id, epoch: bumped.epoch }).toEqual({ id: pair.id, epoch: pair.epoch + 1 })
+      expect(bumped.text).toBe(leading.token)
 
       // The command lies in its input when it wakes.
       const stale = asleep.failureOf({ do: 'send', role, record: oneRecord(topic, `stale ${round}`) })
@@ -112,7 +112,7 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
       standby = asleep.acquire(role)
       await seenBehind(leading, asleep, awake)
       expect(BigInt(leading.term)).toBeGreaterThan(BigInt(slept.term))
-      pair = minted
+      pair = bumped
       ;[asleep, awake] = [awake, asleep]
     }
     tell(`${times} leaders stopped before their first write: ${count(codes)}`)
@@ -140,7 +140,7 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
     let leading = asleep.said('leading')[0] as ChildEvent & TermText
     await seenBehind(leading, awake, asleep)
     const wokenAt: { readonly member: Member; readonly term: string; readonly at: number }[] = []
-    const mints: number[] = []
+    const bumps: number[] = []
     let pair = await pairOf(role)
     for (let round = 0; round < times; round++) {
       const slept = leading
@@ -148,9 +148,9 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
       asleep.child.stop()
       leading = (await awake.child.next('leading')) as ChildEvent & TermText
       for (let seen = 0; seen < 10; seen++) await awake.child.next('wrote')
-      const minted = await pairOf(role)
-      expect(minted.text).toBe(leading.token)
-      mints.push(minted.id === pair.id ? minted.epoch - pair.epoch : Number.NaN)
+      const bumped = await pairOf(role)
+      expect(bumped.text).toBe(leading.token)
+      bumps.push(bumped.id === pair.id ? bumped.epoch - pair.epoch : Number.NaN)
 
       wokenAt.push({ member: asleep, term: slept.term, at: monotonicNow() })
       asleep.child.continue()
@@ -158,7 +158,7 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
       expect(lostBySleeping).toContain(codeOf(over))
       expect(over).toMatchObject({ token: slept.token, term: slept.term, remainingMs: 0 })
       await seenBehind(leading, asleep, awake)
-      pair = minted
+      pair = bumped
       ;[asleep, awake] = [awake, asleep]
     }
     for (const { member } of leads) await member.call({ do: 'abort', role, reason: 'enough' })
@@ -191,7 +191,7 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
     }
     tell(
       `${times} leaders stopped in mid-writing: ${committed.size} records committed, 0 stale, ${tried} writes refused after waking ` +
-        `(${count(refused.map(codeOf))}); mints a take-over: ${count(mints.map(String))}`,
+        `(${count(refused.map(codeOf))}); mints a take-over: ${count(bumps.map(String))}`,
     )
   })
 
@@ -272,8 +272,8 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
       first.child.stop()
       leader.child.stop()
       leading = (await second.child.next('leading')) as ChildEvent & TermText
-      const minted = await pairOf(role)
-      expect(minted.text).toBe(leading.token)
+      const bumped = await pairOf(role)
+      expect(bumped.text).toBe(leading.token)
       first.child.continue()
       await seenBehind(leading, first, first)
       leader.child.continue()

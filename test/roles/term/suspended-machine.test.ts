@@ -15,7 +15,7 @@ const leaseMs = 9_000
 let machine: SimulatedProcess
 /** The machine is suspended once its process has sent a request of this API. */
 let sleepsAt: Passage['api'] | undefined
-let minted: number
+let bumped: number
 let sleeper: CoordinationClient
 let others: CoordinationClient
 
@@ -23,14 +23,14 @@ useCluster()
 beforeEach(() => {
   machine = new SimulatedProcess('sleeper', clock, { seed: 1, wallOffsetMs: 0 })
   sleepsAt = undefined
-  minted = 0
+  bumped = 0
   const network = {
     carry(passage: Passage) {
       // The log comes a little later than all other answers, so that it does not tell of a loss first.
       if (passage.channel === 'poll') clock.setTimer(200, () => passage.arrive())
       else passage.arrive()
       if (passage.direction !== 'toBroker') return
-      if (passage.api === 'InitProducerId') minted += 1
+      if (passage.api === 'InitProducerId') bumped += 1
       if (passage.api !== sleepsAt) return
       sleepsAt = undefined
       machine.suspend()
@@ -87,7 +87,7 @@ test('a challenger that slept over the answer to its lookup deposes nobody', asy
   const successor = await clock.settle(others.acquire(role))
   machine.wake()
   await clock.advance(1_000)
-  expect(minted).toBe(0)
+  expect(bumped).toBe(0)
   expect(successor.signal.aborted).toBe(false)
   await clock.settle(successor.resign())
   await clock.settle(waiting)

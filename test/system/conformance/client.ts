@@ -23,7 +23,7 @@ export interface Pair {
   readonly producerEpoch: number
 }
 
-export interface Minted extends Pair {
+export interface Bumped extends Pair {
   readonly errorCode: number
 }
 
@@ -244,11 +244,11 @@ export class ContractClient {
   // Transactions.
 
   /** InitProducerId, once. */
-  async mint(
+  async bump(
     transactionalId: string,
     expected: Pair = noPair,
     options: { readonly timeoutMs?: number; readonly node?: Node } = {},
-  ): Promise<Minted> {
+  ): Promise<Bumped> {
     const node = options.node ?? (await this.coordinator(transactionalId))
     const { timeoutMs: transactionTimeoutMs = transactionMs } = options
     const { errorCode, producerId, producerEpoch } = await this.send(
@@ -260,9 +260,9 @@ export class ContractClient {
   }
 
   /** InitProducerId, until it is not put off; must succeed. */
-  async minted(transactionalId: string, expected: Pair = noPair, timeoutMs: number = transactionMs): Promise<Pair> {
+  async bumped(transactionalId: string, expected: Pair = noPair, timeoutMs: number = transactionMs): Promise<Pair> {
     const response = await this.settled(
-      () => this.mint(transactionalId, expected, { timeoutMs }),
+      () => this.bump(transactionalId, expected, { timeoutMs }),
       ({ errorCode }) => errorCode,
     )
     expect(response).toMatchObject({ errorCode: 0 })

@@ -8,11 +8,11 @@ import { expect, test } from 'vitest'
 import { ageCases } from './cases/ages.js'
 import type { ContractCase } from './cases/case.js'
 import { clusterCases } from './cases/clusters.js'
+import { bumpCases } from './cases/epoch-bumps.js'
 import { fencingCases } from './cases/fencing.js'
 import { groupCases } from './cases/groups.js'
 import { guardedSendCases } from './cases/guarded-sends.js'
 import { logCases } from './cases/logs.js'
-import { mintCases } from './cases/mints.js'
 import { refusalCases } from './cases/refusals.js'
 import { sequenceCases } from './cases/sequences.js'
 import { severalBrokersCases } from './cases/several-brokers.js'
@@ -23,7 +23,7 @@ import type { Target, TargetFacts } from './target.js'
 
 const contract: readonly ContractCase[] = [
   ...clusterCases,
-  ...mintCases,
+  ...bumpCases,
   ...fencingCases,
   ...transactionCases,
   ...ageCases,

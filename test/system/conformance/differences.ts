@@ -61,13 +61,13 @@ export const differences: readonly Difference[] = [
       where: ({ transactionVersion, kafka }) => transactionVersion === 0 && (kafka === undefined || kafka >= 4),
       ask: async (client) => {
         const id = freshName('id')
-        const pair = await client.minted(id)
+        const pair = await client.bumped(id)
         const request = { api: 'EndTxn', transactionalId: id, ...pair, committed: false } as const
         const { errorCode } = await client.target.other.ask(await client.coordinator(id), request, 5)
         expect(errorCode).toBe(35)
         const codes: number[] = []
         for (let tries = 0; tries < 20; tries += 1) {
-          codes.push((await client.mint(id)).errorCode)
+          codes.push((await client.bump(id)).errorCode)
           await client.wait(10)
         }
         return [...new Set(codes)]

@@ -150,7 +150,7 @@ export function kafkaTarget(facts: TargetFacts, { bootstrap, nodes }: KafkaClust
     startBroker: (nodeId) => nodeOf(nodes, nodeId).start(),
     age: async (transactionalId, producerEpoch) => {
       let reached = (await client.describe(transactionalId)).producerEpoch
-      while (reached < producerEpoch) reached = (await client.minted(transactionalId)).producerEpoch
+      while (reached < producerEpoch) reached = (await client.bumped(transactionalId)).producerEpoch
     },
     close: () => {
       sockets.close()

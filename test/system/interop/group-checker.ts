@@ -102,10 +102,10 @@ function olderAfterNewer(commands: readonly Command[], order: Order): readonly s
 function underAnotherPair(commands: readonly Command[], order: Order, ours: ReadonlySet<string>): readonly string[] {
   return commands.flatMap((command) => {
     if (command.pair === command.token) return []
-    const [minted, used] = [pairOf(command.token), pairOf(command.pair)]
+    const [bumped, used] = [pairOf(command.token), pairOf(command.pair)]
     const next = order[order.findIndex(({ token }) => token === command.token) + 1]
     const end = next === undefined ? undefined : pairOf(next.token)
-    const isAbove = used.producerId === minted.producerId && used.epoch > minted.epoch
+    const isAbove = used.producerId === bumped.producerId && used.epoch > bumped.epoch
     const isBelowNext = end === undefined || end.producerId !== used.producerId || used.epoch < end.epoch
     return isAbove && isBelowNext && !ours.has(command.member)
       ? []

@@ -11,7 +11,7 @@ import { registeredMembers, tokensInOrder } from '../../support/coordination-top
 import { isLongForm, rounds, testWhere } from '../../support/form.js'
 import { describeWithKafka } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
-import { mintByHand } from '../../support/lookup.js'
+import { bumpByHand } from '../../support/lookup.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
 import { Contest, deadlineOf, longLease, longTurns, steadyLease, tellTimes } from './contest.js'
 import type { Implementation } from './group-member.js'
@@ -208,7 +208,7 @@ describe.each(kinds())('mixed pairs: $name', ({ name, kind }) => {
         expect(seen.get('current') ?? 0).toBeGreaterThan(0)
 
         theirs.child.stop()
-        await mintByHand(contest.bootstrap, contest.role)
+        await bumpByHand(contest.bootstrap, contest.role)
         for (let lookups = 0; lookups < least; lookups++) {
           const { holder, current, authority } = await contest.describe()
           expect({ holder, current }).toEqual({ holder: 'theirs', current: false })

@@ -32,9 +32,9 @@ test.each([0n, 4_001n])(
   'each take-over mints a token of its own where the first producer id is %d',
   async (producerId) => {
     if (producerId > 0n) cluster.assumeTransactionalId(role, { producerId, producerEpoch: 0 })
-    const minted = cluster.rule({ api: 'InitProducerId', times: 100 }, { do: 'delay', ms: 0 })
+    const bumped = cluster.rule({ api: 'InitProducerId', times: 100 }, { do: 'delay', ms: 0 })
     const terms = await succession(3)
-    expect(minted.treated[0]?.request).toMatchObject({ transactionalId: role, producerId: -1n, producerEpoch: -1 })
+    expect(bumped.treated[0]?.request).toMatchObject({ transactionalId: role, producerId: -1n, producerEpoch: -1 })
     expectRising(terms)
     expect(new Set(terms.map(({ token }) => String(token))).size).toBe(3)
   },

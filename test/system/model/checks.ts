@@ -68,7 +68,7 @@ export class Checks {
   }
 
   /** `process` mints: its instant must have come, and nobody else's healthy term may end by it. */
-  mint(world: World, index: number, process: Process, { by }: Challenge): readonly string[] {
+  bump(world: World, index: number, process: Process, { by }: Challenge): readonly string[] {
     const { tick, log, coordinator } = world
     const { memberId, endedTokens } = process
     const settled = settledIn(log, process.read)
@@ -106,7 +106,7 @@ export class Checks {
       if (term !== undefined && isReadable(settled, term) && tick < term.deadline) {
         breaches.push(`${memberId} deposes ${other.memberId} before the end of the lease that this one counts itself`)
       }
-      const isFresh = (other.phase.at === 'minted' || other.phase.at === 'winning') && !other.wasLate
+      const isFresh = (other.phase.at === 'bumped' || other.phase.at === 'winning') && !other.wasLate
       const isCurrent = isFresh && isPair(other.phase.token, coordinator)
       if (isCurrent && process.stranger === undefined) {
         breaches.push(`${memberId} mints over the mint that ${other.memberId} made in this tick`)
@@ -115,7 +115,7 @@ export class Checks {
     return breaches
   }
 
-  mintSights(world: World, index: number, process: Process, { by, slot }: Challenge): readonly string[] {
+  bumpSights(world: World, index: number, process: Process, { by, slot }: Challenge): readonly string[] {
     const sights: string[] = []
     for (const other of othersOf(world, index)) {
       const term = heldBy(other, world)

@@ -133,10 +133,10 @@ function evict(world: ClaimWorld, index: number, member: Claimer): readonly Step
   if (transaction === 'committing' || transaction === 'aborting' || phase.at === 'joining') return []
   if (member.ownEpoch !== pair.producerEpoch) return []
   return spending(world, 'evictions', (left) => {
-    const minted = { ...pair, producerEpoch: pair.producerEpoch + 1 }
-    const ended = transaction === 'open' ? written(world.log, minted, 'abort') : world.log
-    const log = written(ended, minted, [{ ...memberRow(id), value: null }])
-    const next = { ...member, pair: minted, transaction: 'committing' } as const
+    const bumped = { ...pair, producerEpoch: pair.producerEpoch + 1 }
+    const ended = transaction === 'open' ? written(world.log, bumped, 'abort') : world.log
+    const log = written(ended, bumped, [{ ...memberRow(id), value: null }])
+    const next = { ...member, pair: bumped, transaction: 'committing' } as const
     return checked(replaced({ ...left, log }, index, next), `${id} is evicted`, [
       `an eviction of one that is ${phase.at}`,
     ])
@@ -148,9 +148,9 @@ function rejoin(world: ClaimWorld, index: number, member: Claimer): readonly Ste
   const { transaction, pair, id, phase } = member
   if (phase.at !== 'ended' || transaction !== 'none') return []
   return spending(world, 'rejoins', (left) => {
-    const minted = { ...pair, producerEpoch: pair.producerEpoch + 1 }
-    const log = written(world.log, minted, [memberRow(id)])
-    const own = { pair: minted, ownEpoch: minted.producerEpoch, read: 0 }
+    const bumped = { ...pair, producerEpoch: pair.producerEpoch + 1 }
+    const log = written(world.log, bumped, [memberRow(id)])
+    const own = { pair: bumped, ownEpoch: bumped.producerEpoch, read: 0 }
     const next = { ...member, ...own, phase: { at: 'joining', row: world.log.end }, transaction: 'committing' } as const
     return checked(replaced({ ...left, log }, index, next), `${id} joins again`, ['a member that joined again'])
   })

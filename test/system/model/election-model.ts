@@ -2,13 +2,13 @@
  * The model: three places in which members of one role start, contend, lead, renew, resign, die and come back, each step by the rules of
  * `src`; a transaction coordinator that fences; a partition whose markers may be late.
  *
- * The rules are called and never repeated: `evaluate`, `sweepOf`, `supersededBy`, `judgeLookup`, `needsSecondMint`, `judgeStranger`, `lossSeen`, the
+ * The rules are called and never repeated: `evaluate`, `sweepOf`, `supersededBy`, `judgeLookup`, `needsSecondBump`, `judgeStranger`, `lossSeen`, the
  * fold, the markers and the codecs. What stands here is what surrounds them: the order of a challenge (I5, lease before leading; I10, fresh knowledge) as `roles/campaign/challenge.ts` has it, and what a broker
  * does. The two mints of an acquire are one step. Within a tick anything may happen in any order; a tick ends only when everybody has
  * done what it could, or at the cost of lateness, which a search has so much of. So every schedule of so much lateness is searched.
  */
 
-import { isBeingFinished, judgeLookup, needsSecondMint } from '../../../src/election/lookup.js'
+import { isBeingFinished, judgeLookup, needsSecondBump } from '../../../src/election/lookup.js'
 import { lossSeen } from '../../../src/election/loss.js'
 import type { LeasePolicy } from '../../../src/election/policy.js'
 import { applyLookup, emptyRoleState, nameProducer, registrationOf } from '../../../src/election/role-state.js'
@@ -156,7 +156,7 @@ class Moves {
         return [...this.#contend(world, index, process), ...this.#registerBlindly(world, index, process)]
       case 'looking':
         return this.#challenge(world, index, process)
-      case 'minted':
+      case 'bumped':
         return [this.#writeFirstLease(world, index, process, process.phase)]
       case 'winning':
         return this.#commitFirstLease(world, index, process, process.phase)
@@ -288,26 +288,26 @@ class Moves {
       evaluation.by === 'slot' ? `a challenge by rank ${rank ?? 'none'}` : `a challenge by ${evaluation.by}`,
       `a mint over ${coordinator.state}`,
     )
-    const breaches = this.#checks.mint(world, index, described, evaluation)
-    sights.push(...this.#checks.mintSights(world, index, described, evaluation))
-    const minted = (from: World, rotated: boolean): Step<World> => {
+    const breaches = this.#checks.bump(world, index, described, evaluation)
+    sights.push(...this.#checks.bumpSights(world, index, described, evaluation))
+    const bumped = (from: World, rotated: boolean): Step<World> => {
       const aborted = coordinator.state === 'Ongoing' ? this.#abortOpen(from) : from
       const first = nextPair(aborted.coordinator, rotated)
-      const isTwice = needsSecondMint(described.state.lease, lookup, first)
+      const isTwice = needsSecondBump(described.state.lease, lookup, first)
       const pair = isTwice ? { ...first, producerEpoch: first.producerEpoch + 1 } : first
       const token = tokenOf(pair)
-      const phase: Phase = { at: 'minted', token, by: evaluation.by }
+      const phase: Phase = { at: 'bumped', token, by: evaluation.by }
       const winner: Process = { ...described, phase, stranger: undefined, waiting: undefined }
       const to: World = {
         ...placed(aborted, index, winner),
         coordinator: { ...aborted.coordinator, ...pair, state: 'Empty' },
       }
       const label = `${memberId} looks and mints ${token} by ${evaluation.by}`
-      const mints = [isTwice ? 'a second mint' : 'a single mint', ...(rotated ? ['a rotated producer id'] : [])]
-      return this.#checked(to, label, [...sights, ...mints], index, breaches)
+      const bumps = [isTwice ? 'a second mint' : 'a single mint', ...(rotated ? ['a rotated producer id'] : [])]
+      return this.#checked(to, label, [...sights, ...bumps], index, breaches)
     }
-    const rotations = coordinator.state === 'unknown' ? [] : spending(world, 'rotations', (left) => minted(left, true))
-    return [minted(world, false), ...rotations]
+    const rotations = coordinator.state === 'unknown' ? [] : spending(world, 'rotations', (left) => bumped(left, true))
+    return [bumped(world, false), ...rotations]
   }
 
   /** Writes the first lease with the sweep, by what was read before the mint. */
@@ -315,7 +315,7 @@ class Moves {
     world: World,
     index: number,
     process: Process,
-    { token, by }: Extract<Phase, { at: 'minted' }>,
+    { token, by }: Extract<Phase, { at: 'bumped' }>,
   ): Step<World> {
     const { tick, log, coordinator } = world
     const { memberId } = process

@@ -88,7 +88,7 @@ export type Phase =
   | { readonly at: 'contending' }
   /** It has read to the end and is about to look and mint, in this tick. */
   | { readonly at: 'looking' }
-  | { readonly at: 'minted'; readonly token: FencingToken; readonly by: ChallengeBy }
+  | { readonly at: 'bumped'; readonly token: FencingToken; readonly by: ChallengeBy }
   /** Its first lease is written and not committed. */
   | { readonly at: 'winning'; readonly token: FencingToken; readonly lease: WrittenLease }
   | { readonly at: 'leading'; readonly term: HeldTerm }
@@ -301,7 +301,7 @@ function keyOfPhase(phase: Phase): string {
     case 'contending':
     case 'looking':
       return phase.at
-    case 'minted':
+    case 'bumped':
       return `minted ${phase.token} ${phase.by}`
     case 'winning':
       return `winning ${phase.token} ${phase.lease.offset}@${phase.lease.tick}`

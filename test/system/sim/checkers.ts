@@ -4,7 +4,7 @@
  */
 import { compareIncarnations } from '../../../src/format/headers.js'
 import { exitViolations, withExits } from './exit-checkers.js'
-import type { Attempt, History, SentMint, Tenure } from './history.js'
+import type { Attempt, History, SentBump, Tenure } from './history.js'
 import { coordinationTopic, groupId, guardedTopic } from './names.js'
 import type { CommittedLease } from './raw-lease.js'
 import { committedLeases, decided } from './raw-lease.js'
@@ -107,11 +107,11 @@ function staleWrites(history: History, writes: readonly CommittedWrite[]): strin
   return writes.flatMap((write) => {
     // A port's record carries no stamp.
     if (write.role === '') return []
-    const own = history.minted.findIndex(({ role, token }) => role === write.role && token === write.token)
+    const own = history.bumped.findIndex(({ role, token }) => role === write.role && token === write.token)
     if (write.token !== write.batchToken)
       return [`${write.value} is stamped ${write.token} in a batch of ${write.batchToken}`]
     if (own < 0) return [`${write.value} is stamped with ${write.token}, which nobody minted`]
-    const newer = history.minted.slice(own + 1).find(({ role, token }) => role === write.role && token !== write.token)
+    const newer = history.bumped.slice(own + 1).find(({ role, token }) => role === write.role && token !== write.token)
     if (newer === undefined || write.markerOffset < (newer.ends[write.partition] ?? 0n)) return []
     return [`${write.value} under ${write.token} was committed after ${newer.token} had been minted`]
   })
@@ -143,13 +143,13 @@ function unorderedTerms(writes: readonly CommittedWrite[]): string[] {
  * No two process lives, and no two handles, ever lead under one token. Terms rise in the order of the mints, because a
  * frozen process may get its handle after its successor.
  */
-function sharedTokens({ tenures, minted }: History): string[] {
-  const mintOf = ({ role, token }: Tenure): number =>
-    minted.findIndex((one) => one.role === role && one.token === token)
+function sharedTokens({ tenures, bumped }: History): string[] {
+  const bumpOf = ({ role, token }: Tenure): number =>
+    bumped.findIndex((one) => one.role === role && one.token === token)
   const seen = new Map<string, string>()
   const newest = new Map<string, bigint>()
   return tenures
-    .toSorted((a, b) => mintOf(a) - mintOf(b))
+    .toSorted((a, b) => bumpOf(a) - bumpOf(b))
     .flatMap(({ role, token, term, life }) => {
       const found: string[] = []
       const other = seen.get(`${role} ${token}`)
@@ -202,12 +202,12 @@ function strayOffsets({ cluster, history }: World, writes: readonly CommittedWri
 
 export function leasesOf(world: World): readonly CommittedLease[] {
   const { setting, history, logs } = world
-  const isMinted = (role: string, token: string): boolean =>
-    history.minted.some((one) => one.role === role && one.token === token)
+  const isBumped = (role: string, token: string): boolean =>
+    history.bumped.some((one) => one.role === role && one.token === token)
   const hasHadId = (role: string, id: bigint): boolean =>
     history.producerIds.some((one) => one.role === role && one.id === id)
   const leases = Array.from({ length: setting.coordinationPartitions }, (_, partition) =>
-    committedLeases(logs.of(coordinationTopic, partition), isMinted, hasHadId),
+    committedLeases(logs.of(coordinationTopic, partition), isBumped, hasHadId),
   ).flat()
   return setting.hasExits ? withExits(world, leases) : leases
 }
@@ -231,8 +231,8 @@ function unorderedLeases(leases: readonly CommittedLease[]): string[] {
 
 /** Nobody mints a role's id before the lease that it must know of has run out, but for its own and an operator's. */
 function earlyChallenges(history: History, leases: readonly CommittedLease[]): string[] {
-  return history.sentMints.flatMap((mint) => {
-    const { role, memberId, isPlain, isDeposal, at, life } = mint
+  return history.sentBumps.flatMap((bump) => {
+    const { role, memberId, isPlain, isDeposal, at, life } = bump
     if (!isPlain || isDeposal) return []
     const known = leases.findLast((lease) => lease.role === role && lease.decidedAt <= at - knowledgeMs)
     if (known?.member === undefined || known.member === memberId) return []
@@ -240,7 +240,7 @@ function earlyChallenges(history: History, leases: readonly CommittedLease[]): s
     if (at >= endsAt - roundingMs) return []
     // A forgotten id, or one that a stranger minted, is nobody's lease any more.
     if (history.forced.some((forcedAt) => forcedAt >= known.appendedAt && forcedAt <= at)) return []
-    if (isBeyondProof(history, known, mint)) return []
+    if (isBeyondProof(history, known, bump)) return []
     // A tombstone or another member's lease, or a further term with its notice, may have come in between.
     const later = leases.filter((lease) => lease.role === role && lease.offset > known.offset && lease.decidedAt <= at)
     if (later.some((lease) => lease.member !== known.member || endOf(lease) <= at)) return []
@@ -254,7 +254,7 @@ function earlyChallenges(history: History, leases: readonly CommittedLease[]): s
  * Whether the sender of a mint cannot tell the lease from a forged one (I7, proven lease). An earlier mint, or a port's EndTxn at the last epoch, has
  * given the role a new producer id, and no coordinator has ever named the old id to the sender.
  */
-function isBeyondProof({ producerIds }: History, lease: CommittedLease, { role, at, confirmedIds }: SentMint): boolean {
+function isBeyondProof({ producerIds }: History, lease: CommittedLease, { role, at, confirmedIds }: SentBump): boolean {
   const id = BigInt(lease.token.slice(0, lease.token.indexOf(':')))
   const isReplaced = producerIds.some(
     (one) => one.role === role && one.at >= lease.appendedAt && one.at < at && one.id !== id,
@@ -265,17 +265,17 @@ function isBeyondProof({ producerIds }: History, lease: CommittedLease, { role, 
 /** Whoever registered later waits one stagger for each who stands in front, so that who comes back is last. */
 function passedBy(world: World, leases: readonly CommittedLease[]): string[] {
   const { history, setting, counts } = world
-  return history.sentMints.flatMap((mint) => {
-    const { role, memberId, isPlain, isDeposal, at, life } = mint
+  return history.sentBumps.flatMap((bump) => {
+    const { role, memberId, isPlain, isDeposal, at, life } = bump
     if (!isPlain || isDeposal) return []
     const known = knownLeases(leases, role, at)
     // Its own role a member takes back at once.
     if (known.length === 0 || known.some(({ member }) => member === memberId)) return []
     const vacantAt = Math.min(...known.map(endOf))
     if (history.forced.some((forcedAt) => forcedAt >= vacantAt - setting.leaseMs && forcedAt <= at)) return []
-    if (known.some((lease) => isBeyondProof(history, lease, mint))) return []
+    if (known.some((lease) => isBeyondProof(history, lease, bump))) return []
     // The holder stands behind everybody.
-    const inFront = inFrontOf(world, mint).filter((member) => !known.some((lease) => lease.member === member))
+    const inFront = inFrontOf(world, bump).filter((member) => !known.some((lease) => lease.member === member))
     if (inFront.length === 0) return []
     counts.note('state: minted with others in front')
     // One length is the most that anybody waits.
@@ -288,7 +288,7 @@ function passedBy(world: World, leases: readonly CommittedLease[]): string[] {
 }
 
 /** Who registered before the sender of a mint, and has stood there for so long that it must know. */
-function inFrontOf(world: World, { role, memberId, at }: SentMint): readonly string[] {
+function inFrontOf(world: World, { role, memberId, at }: SentBump): readonly string[] {
   const log = world.logs.of(coordinationTopic, world.partitionOf(role))
   const [before, now] = [queueAt(log, role, at - knowledgeMs), queueAt(log, role, at)]
   const own = before.get(memberId) ?? now.get(memberId)
@@ -309,9 +309,9 @@ function unreadSuccessors(world: World): string[] {
   return world.history.tenures.flatMap(({ role, life, memberId, token }) => {
     const log = world.logs.of(coordinationTopic, world.partitionOf(role))
     const own = leaseholderOf(log, token)
-    const minted = world.history.minted.find((one) => one.role === role && one.token === token)
-    if (own === undefined || minted === undefined) return []
-    const standing = registeredBelow(log, role, memberId, minted.readBelow)
+    const bumped = world.history.bumped.find((one) => one.role === role && one.token === token)
+    if (own === undefined || bumped === undefined) return []
+    const standing = registeredBelow(log, role, memberId, bumped.readBelow)
     if (standing === undefined || compareIncarnations(standing, own) <= 0) return []
     return [`${life} leads ${role}, though a later process had registered as ${memberId} before its mint`]
   })
@@ -322,9 +322,9 @@ function falseDescriptions(history: History): string[] {
   return history.descriptions.flatMap(({ role, from, status, newest }) => {
     if (status.authority === 'unknown' || status.token === undefined) return []
     const token = status.token.toString()
-    const own = history.minted.findIndex((one) => one.role === role && one.token === token)
+    const own = history.bumped.findIndex((one) => one.role === role && one.token === token)
     if (own < 0) return [`a description called ${token} of ${role} ${status.authority}, which nobody minted`]
-    const newer = history.minted.slice(own + 1).find((one) => one.role === role && one.token !== token)
+    const newer = history.bumped.slice(own + 1).find((one) => one.role === role && one.token !== token)
     if (status.authority === 'superseded') {
       return newest === token ? [`a description called ${token} superseded, which is the newest`] : []
     }

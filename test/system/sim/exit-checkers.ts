@@ -54,10 +54,10 @@ function wrongNotices({ history, setting }: World, leases: readonly CommittedLea
     const before = leases.findLast((one) => one.role === role && one.offset < term)
     // A lease under an earlier producer id may be beyond proof (I7, proven lease).
     if (before?.member === undefined || before.token.split(':')[0] !== tenure.token.split(':')[0]) return []
-    const mint = history.sentMints.findLast(
+    const bump = history.sentBumps.findLast(
       (one) => one.role === role && one.life === life && one.isPlain && !one.isDeposal && one.at <= tenure.from,
     )
-    const isBraked = mint !== undefined && at < mint.at + setting.leaseMs - roundingMs
+    const isBraked = bump !== undefined && at < bump.at + setting.leaseMs - roundingMs
     return isBraked ? [`${named}, within a lease of its takeover from ${before.member}, who had not resigned`] : []
   })
 }

@@ -122,7 +122,7 @@ const twin: Fault = (world) => {
 }
 
 /** Somebody registers under the id of a member whose mint is on its way, and the log reaches that member late. */
-const twinAtMint: Fault = (world) => {
+const twinAtBump: Fault = (world) => {
   let older: MemberLife | undefined
   const forget = world.atNextRequest('InitProducerId', (life) => {
     if (world.members.length > world.setting.members) return
@@ -221,7 +221,7 @@ const copied: Fault = (world) => {
   const loss = oneOf(world, [{ do: 'dropAnswer' }, { do: 'cutAnswer' }] as const)
   if (api === undefined || loss === undefined) return undefined
   const role = someRole(world)
-  const rules = [world.cluster.rule({ api, when: ({ request }) => isOf(role, request) && !isPlainMint(request) }, loss)]
+  const rules = [world.cluster.rule({ api, when: ({ request }) => isOf(role, request) && !isPlainBump(request) }, loss)]
   void rules[0]?.hit().then(({ request: first }) => {
     // Longer than its sender waits for it, who has then gone on.
     const ms = world.setting.requestTimeoutMs + world.random() * 1_500
@@ -251,7 +251,7 @@ function isOfMember({ clientId }: ArrivedRequest): boolean {
 }
 
 /** It is never sent again: after a lookup there may be another, with the same bytes. */
-function isPlainMint(request: ServedRequest): boolean {
+function isPlainBump(request: ServedRequest): boolean {
   return request.api === 'InitProducerId' && request.producerId < 0n
 }
 
@@ -433,11 +433,11 @@ const stepClock: Fault = (world) => {
   return nothing
 }
 
-const strangerMints: Fault = (world) => {
+const strangerBumps: Fault = (world) => {
   const role = someRole(world)
   world.cluster.mint(role).then(
     (pair) => {
-      world.noteMint(role, pair)
+      world.noteBump(role, pair)
       world.counts.note('state: a stranger minted')
     },
     () => {},
@@ -469,7 +469,7 @@ export const faults: readonly { readonly name: string; readonly weight: number; 
   { name: 'process killed', weight: 5, begin: kill },
   { name: 'process closed', weight: 2, begin: leave },
   { name: 'twin born', weight: 2, begin: twin },
-  { name: 'twin awaited', weight: 3, begin: twinAtMint },
+  { name: 'twin awaited', weight: 3, begin: twinAtBump },
   { name: 'network silent', weight: 4, begin: silence },
   { name: 'network stormy', weight: 4, begin: storm },
   { name: 'cut off at a request', weight: 8, begin: silencedAtRequest },
@@ -487,7 +487,7 @@ export const faults: readonly { readonly name: string; readonly weight: number; 
   { name: 'smaller producer id', weight: 2, begin: smallerId },
   { name: 'record poisoned', weight: 3, begin: poison },
   { name: 'wall clock set', weight: 2, begin: stepClock },
-  { name: 'stranger mints', weight: 1, begin: strangerMints },
+  { name: 'stranger mints', weight: 1, begin: strangerBumps },
   { name: 'port joins', weight: 6, begin: portJoins },
   { name: 'operator deposes', weight: 1, begin: depose },
   { name: 'role described', weight: 4, begin: describe },

@@ -38,7 +38,7 @@ export interface Tenure {
 }
 
 /** A plain or compared mint, when it was sent. */
-export interface SentMint {
+export interface SentBump {
   readonly role: string
   readonly life: string
   readonly memberId: string
@@ -51,7 +51,7 @@ export interface SentMint {
 }
 
 /** A pair that a coordinator handed out, and how far the logs were then. */
-export interface Minted {
+export interface Bumped {
   readonly role: string
   readonly token: string
   readonly at: number
@@ -81,9 +81,9 @@ export interface Description {
 export class History {
   readonly attempts: Attempt[] = []
   readonly tenures: Tenure[] = []
-  readonly sentMints: SentMint[] = []
+  readonly sentBumps: SentBump[] = []
   readonly sentNotices: SentNotice[] = []
-  readonly minted: Minted[] = []
+  readonly bumped: Bumped[] = []
   /** Each producer id that a role has had, and the wall time at which it was first seen. */
   readonly producerIds: { readonly role: string; readonly id: bigint; readonly at: number }[] = []
   readonly descriptions: Description[] = []

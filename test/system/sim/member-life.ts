@@ -202,7 +202,7 @@ export class MemberLife {
       history.violations.push(`${life} minted ${role} plainly while it led`)
     }
     const confirmedIds = [...this.#confirmedIds]
-    history.sentMints.push({
+    history.sentBumps.push({
       role,
       life,
       memberId,

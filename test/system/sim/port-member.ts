@@ -29,7 +29,7 @@ export interface PortWorld {
   readonly random: () => number
   partitionOf(role: string): number
   coordinatorOf(role: string): number
-  noteMint(role: string, pair: Pair): void
+  noteBump(role: string, pair: Pair): void
 }
 
 interface Pair {
@@ -80,13 +80,13 @@ export class PortMember {
 
   async #lead(): Promise<void> {
     const { counts, random, setting } = this.#world
-    const minted = await this.#mint()
-    if (minted === undefined) return
+    const bumped = await this.#bump()
+    if (bumped === undefined) return
     this.#sequences = new Map()
     counts.note('state: a port led')
-    let pair = minted
+    let pair = bumped
     while (!this.#isOver) {
-      const lease = this.#lease(minted, setting.leaseMs)
+      const lease = this.#lease(bumped, setting.leaseMs)
       const added = await this.#add(pair)
       if (added === 'fenced') break
       if (added === 'busy') {
@@ -99,7 +99,7 @@ export class PortMember {
         await this.#ask({ api: 'EndTxn', transactionalId: this.#role, ...pair, committed: false }, pinned.EndTxn)
         // Without this pause, its own late abort would raise the epoch before anybody took over.
         const isCurrent = (): boolean =>
-          this.#world.cluster.transactionalId(this.#role)?.producerEpoch === minted.producerEpoch
+          this.#world.cluster.transactionalId(this.#role)?.producerEpoch === bumped.producerEpoch
         while (!this.#isOver && isCurrent()) await this.#sleep(100)
         break
       }
@@ -144,7 +144,7 @@ export class PortMember {
     return undefined
   }
 
-  async #mint(): Promise<Pair | undefined> {
+  async #bump(): Promise<Pair | undefined> {
     for (let tries = 0; tries < 20 && !this.#isOver; tries += 1) {
       const response = await this.#ask(
         {
@@ -157,7 +157,7 @@ export class PortMember {
         pinned.InitProducerId,
       )
       if (response?.errorCode === code.none) {
-        this.#world.noteMint(this.#role, response)
+        this.#world.noteBump(this.#role, response)
         return { producerId: response.producerId, producerEpoch: response.producerEpoch }
       }
       await this.#sleep(retryMs)
@@ -221,9 +221,9 @@ export class PortMember {
     return { key, value: encodeRegistration({ member, registeredAt: now }), headers: [], timestamp: now }
   }
 
-  #lease(minted: Pair, leaseMs: number): ProducedRecord {
+  #lease(bumped: Pair, leaseMs: number): ProducedRecord {
     const now = this.#now()
-    const token = FencingToken.of(minted.producerId, minted.producerEpoch)
+    const token = FencingToken.of(bumped.producerId, bumped.producerEpoch)
     const member = parseMemberId(this.#memberId)
     const value = encodeLease({ member, token, grantedAt: now, deadline: now + BigInt(leaseMs) })
     return { key: encodeKey({ kind: 'lease', role: parseRole(this.#role) }), value, headers: [], timestamp: now }

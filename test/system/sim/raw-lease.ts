@@ -47,7 +47,7 @@ export function* decided(
  */
 export function committedLeases(
   batches: readonly StoredBatch[],
-  isMinted: (role: string, token: string) => boolean,
+  isBumped: (role: string, token: string) => boolean,
   hasHadId: (role: string, producerId: bigint) => boolean = () => false,
 ): readonly CommittedLease[] {
   const leases: CommittedLease[] = []
@@ -64,7 +64,7 @@ export function committedLeases(
           ? Number(epoch) <= batch.producerEpoch
           : hasHadId(lease.role, batch.producerId) &&
             leases.findLast(({ role }) => role === lease.role)?.token === token
-      if (!fits || (lease.token !== undefined && !isMinted(lease.role, token))) continue
+      if (!fits || (lease.token !== undefined && !isBumped(lease.role, token))) continue
       leases.push({
         ...lease,
         token,

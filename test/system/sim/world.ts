@@ -227,9 +227,9 @@ export class World {
     this.history.forced.push(this.clock.wallNow())
   }
 
-  noteMint(role: string, { producerId, producerEpoch }: { producerId: bigint; producerEpoch: number }): void {
+  noteBump(role: string, { producerId, producerEpoch }: { producerId: bigint; producerEpoch: number }): void {
     this.noteForce()
-    this.#noteMint(role, `${producerId}:${producerEpoch}`)
+    this.#noteBump(role, `${producerId}:${producerEpoch}`)
   }
 
   /** By the time that somebody leads by the rules, the clock of whoever led before has told it to stop. */
@@ -248,7 +248,7 @@ export class World {
       // A suspended machine's clock stands still, and so does its work: when it wakes it asks first.
       if (life.process.isSuspended) continue
       const leftMs = life.leadership(role)?.remainingMs() ?? 0
-      if (leftMs > 0 && this.#mintWasHeldUp(led, life, role)) this.counts.note('state: deposed by a mint held up')
+      if (leftMs > 0 && this.#bumpWasHeldUp(led, life, role)) this.counts.note('state: deposed by a mint held up')
       else if (leftMs > 0) {
         const names = `${led.process.name} leads ${role} while ${life.process.name}`
         this.history.violations.push(`${names} takes itself for its leader for ${leftMs.toFixed(0)} ms more`)
@@ -257,11 +257,11 @@ export class World {
   }
 
   /** A mint that the network held up deposes whoever won meanwhile, and no rule can help it (I10, fresh knowledge). */
-  #mintWasHeldUp(led: MemberLife, deposed: MemberLife, role: string): boolean {
-    const { sentMints, tenures } = this.history
-    const mint = sentMints.findLast((one) => one.role === role && one.life === led.process.name && one.isPlain)
+  #bumpWasHeldUp(led: MemberLife, deposed: MemberLife, role: string): boolean {
+    const { sentBumps, tenures } = this.history
+    const bump = sentBumps.findLast((one) => one.role === role && one.life === led.process.name && one.isPlain)
     const tenure = tenures.findLast((one) => one.role === role && one.life === deposed.process.name)
-    return mint !== undefined && tenure !== undefined && mint.at < tenure.from
+    return bump !== undefined && tenure !== undefined && bump.at < tenure.from
   }
 
   /** Only a later life stops one: by when it began to contend, which a fault may hold up. */
@@ -282,23 +282,23 @@ export class World {
     this.history.tell(this.clock.monotonicNow(), line)
   }
 
-  #noteMint(role: string, token: string): void {
-    const { minted } = this.history
-    if (minted.some((one) => one.role === role && one.token === token)) return
+  #noteBump(role: string, token: string): void {
+    const { bumped } = this.history
+    if (bumped.some((one) => one.role === role && one.token === token)) return
     const ends = Array.from(
       { length: this.setting.guardedPartitions },
       (_, partition) => this.cluster.position(guardedTopic, partition).endOffset,
     )
     this.tell(`minted ${role} ${token}`)
     const { highWatermark: readBelow } = this.cluster.position(coordinationTopic, this.partitionOf(role))
-    minted.push({ role, token, at: this.clock.wallNow(), ends, readBelow })
+    bumped.push({ role, token, at: this.clock.wallNow(), ends, readBelow })
   }
 
   /**
    * Notes what was minted since the last request: by the coordinator's word and not by the answer, which may be held up while others mint.
    * A pair that was not used yet has no transaction.
    */
-  #noteMints(): void {
+  #noteBumps(): void {
     for (const role of this.setting.roles) {
       const known = this.cluster.transactionalId(role)
       if (known === undefined) continue
@@ -307,7 +307,7 @@ export class World {
         producerIds.push({ role, id: known.producerId, at: this.clock.wallNow() })
       }
       if (known.state === 'Empty' && known.producerEpoch >= 0) {
-        this.#noteMint(role, `${known.producerId}:${known.producerEpoch}`)
+        this.#noteBump(role, `${known.producerId}:${known.producerEpoch}`)
       }
       this.#noteTimeout(role, known)
     }
@@ -320,10 +320,10 @@ export class World {
     const overdueAt = startedAtMs + timeoutMs
     const token = `${producerId}:${producerEpoch - 1}`
     if (updatedAtMs <= overdueAt || this.#timedOut.has(token)) return
-    const { tenures, sentMints } = this.history
+    const { tenures, sentBumps } = this.history
     const isOfLeader = tenures.some((tenure) => tenure.role === role && tenure.token === token)
-    const isMint = sentMints.some((mint) => mint.role === role && mint.at > startedAtMs && mint.at <= updatedAtMs)
-    if (!isOfLeader || isMint) return
+    const isBump = sentBumps.some((bump) => bump.role === role && bump.at > startedAtMs && bump.at <= updatedAtMs)
+    if (!isOfLeader || isBump) return
     this.#timedOut.add(token)
     this.tell(`a transaction of ${role} ${token} has timed out`)
     this.counts.note('state: a transaction timed out')
@@ -332,7 +332,7 @@ export class World {
   /** The cluster with its mints noted. */
   readonly #observed: ServingCluster = observing(
     () => this.cluster,
-    () => this.#noteMints(),
+    () => this.#noteBumps(),
   )
 }
 

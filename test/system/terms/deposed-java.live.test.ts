@@ -110,8 +110,8 @@ describe.each(kinds())('$name', ({ kind }) => {
       const [role, guarded] = [freshName('by-hand'), await guardedTopic(bootstrap)]
       const [deposed, successor] = [await HandMade.open(bootstrap, role), await HandMade.open(bootstrap, role)]
       try {
-        const old = await untilIdle(() => deposed.mint())
-        const token = await untilIdle(() => successor.mint())
+        const old = await untilIdle(() => deposed.bump())
+        const token = await untilIdle(() => successor.bump())
         expect(await untilIdle(() => successor.addPartition(token, guarded))).toBe(0)
         expect((await untilIdle(() => successor.endTransaction(token, false))).errorCode).toBe(0)
         expect(await untilIdle(() => deposed.endTransaction(old, false, 5))).toEqual(token)
@@ -132,7 +132,7 @@ describe.each(kinds())('$name', ({ kind }) => {
           const first = await client.acquire(role)
           if (before === 'resigned') await first.resign()
           // The coordinator then shows what it shows after a timeout of our own transaction: an abort, one epoch later.
-          const old = await untilIdle(() => port.mint())
+          const old = await untilIdle(() => port.bump())
           expect(await untilIdle(() => port.addPartition(old, guarded))).toBe(0)
           expect((await untilIdle(() => port.endTransaction(old, false))).errorCode).toBe(0)
           if (before === 'led') await expect(first.renew()).rejects.toMatchObject({ code: 'FENCED' })
@@ -158,7 +158,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         const java = await javaLeader(role, guarded)
         const successor = await HandMade.open(bootstrap, role)
         try {
-          const { errorCode, ...token } = await untilIdle(() => successor.mint())
+          const { errorCode, ...token } = await untilIdle(() => successor.bump())
           expect(errorCode).toBe(0)
           expect(await untilIdle(() => successor.addPartition(token, guarded))).toBe(0)
           expect((await untilIdle(() => successor.endTransaction(token, false))).errorCode).toBe(0)

@@ -7,14 +7,14 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { ClientOptions, CoordinationClient, FencingToken } from '../../../src/index.js'
 import { internalPartitions } from '../../../tools/brokers/ready.js'
 import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
+import type { BumpedPair } from '../../support/epoch-bumps.js'
+import { bumpOnce, bumpUntil, lastEpoch } from '../../support/epoch-bumps.js'
 import { isLongForm, tell, testWhere } from '../../support/form.js'
 import { describeWithKafka, describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
 import { useLiveClients } from '../../support/live.js'
 import { guardedTopic, Member, oneRecord } from '../../support/live-member.js'
 import { describeRoles, lookWhenFinished } from '../../support/lookup.js'
-import type { MintedPair } from '../../support/mints.js'
-import { lastEpoch, mintOnce, mintUntil } from '../../support/mints.js'
 import {
   coordinatorPartition,
   electPreferred,
@@ -62,7 +62,7 @@ function staged(bootstrap: () => readonly string[]): () => Stage {
   })
 }
 
-function pairOf({ producerId, producerEpoch }: FencingToken): MintedPair {
+function pairOf({ producerId, producerEpoch }: FencingToken): BumpedPair {
   return { producerId, producerEpoch }
 }
 
@@ -87,10 +87,10 @@ describe.each(kinds())('epochs: $name', ({ name, kind }) => {
     /** Mints as strangers until an acquire ends at the last epoch. */
     async function exhaust(role: string): Promise<void> {
       const [address = ''] = cluster().bootstrap
-      const mintsOfAcquire = 2
+      const bumpsOfAcquire = 2
       const startedAt = performance.now()
-      await mintUntil(address, role, lastEpoch - mintsOfAcquire)
-      tell(`${name}: ${lastEpoch - mintsOfAcquire} mints in ${((performance.now() - startedAt) / 1000).toFixed(1)} s`)
+      await bumpUntil(address, role, lastEpoch - bumpsOfAcquire)
+      tell(`${name}: ${lastEpoch - bumpsOfAcquire} mints in ${((performance.now() - startedAt) / 1000).toFixed(1)} s`)
     }
 
     test('is deposed in the middle of a transaction by a successor with a new producer id', async () => {
@@ -206,7 +206,7 @@ describe.each(kinds({ nodes: 3 }))('forgotten ids: $name', ({ kind }) => {
         cluster().nodes.map(async ({ id, port }, partition) => {
           const connection = await WireConnection.open(`127.0.0.1:${port}`)
           try {
-            const { producerId } = await mintOnce(connection, nameOn(partition))
+            const { producerId } = await bumpOnce(connection, nameOn(partition))
             return { broker: id, partition, producerId }
           } finally {
             connection.close()

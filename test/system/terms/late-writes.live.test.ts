@@ -119,8 +119,8 @@ async function groupOffset({ bootstrap, role, guarded }: Scene): Promise<string 
 
 /** Another client of the id aborts by EndTxn while its Produce is on its way. Resolves with the answer to that Produce. */
 async function abortedByHand(producer: HandMade, topic: string): Promise<Pair & { readonly errorCode: number }> {
-  const { errorCode: minted, ...pair } = await untilIdle(() => producer.mint())
-  expect(minted).toBe(0)
+  const { errorCode: bumped, ...pair } = await untilIdle(() => producer.bump())
+  expect(bumped).toBe(0)
   expect(await untilIdle(() => producer.addPartition(pair, topic))).toBe(0)
   expect((await untilIdle(() => producer.endTransaction(pair, false))).errorCode).toBe(0)
   // The coordinator takes the next request only when the marker is written.

@@ -11,7 +11,7 @@ import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { discardMembersAfterEach, guardedTopic, Member, monotonicNow, oneRecord } from '../../support/live-member.js'
-import { describeRoles, mintByHand } from '../../support/lookup.js'
+import { bumpByHand, describeRoles } from '../../support/lookup.js'
 import { untilWaiting } from '../../support/roster.js'
 
 const leaseMs = 8_000
@@ -28,7 +28,7 @@ interface Step {
   /** The topic is not there yet. */
   readonly newTopic?: true
   /** It may have minted by then. */
-  readonly mints?: true
+  readonly bumps?: true
 }
 
 const stepsOfAcquire: readonly Step[] = [
@@ -40,10 +40,10 @@ const stepsOfAcquire: readonly Step[] = [
   { name: 'Produce of the registration', match: { api: 'Produce' } },
   { name: 'FindCoordinator', match: { api: 'FindCoordinator' } },
   { name: 'DescribeTransactions', match: { api: 'DescribeTransactions' } },
-  { name: 'InitProducerId', match: { api: 'InitProducerId' }, mints: true },
-  { name: 'AddPartitionsToTxn', match: { api: 'AddPartitionsToTxn' }, mints: true },
-  { name: 'Produce of the lease', match: { api: 'Produce', skip: 1 }, mints: true },
-  { name: 'EndTxn', match: { api: 'EndTxn' }, mints: true },
+  { name: 'InitProducerId', match: { api: 'InitProducerId' }, bumps: true },
+  { name: 'AddPartitionsToTxn', match: { api: 'AddPartitionsToTxn' }, bumps: true },
+  { name: 'Produce of the lease', match: { api: 'Produce', skip: 1 }, bumps: true },
+  { name: 'EndTxn', match: { api: 'EndTxn' }, bumps: true },
 ]
 
 /** A resignation seals, and then writes its tombstones in a transaction. */
@@ -81,7 +81,7 @@ describe.each(kinds())('lifecycle: $name', ({ name, kind }) => {
 
     describe.each(faults)('of acquire, a request in flight (%s)', (fault) => {
       describe.each(['abort', 'close'] as const)('by %s', (by) => {
-        test.concurrent.each(stepsOfAcquire)('at $name leaves nothing behind', async ({ match, newTopic, mints }) => {
+        test.concurrent.each(stepsOfAcquire)('at $name leaves nothing behind', async ({ match, newTopic, bumps }) => {
           const { bootstrap } = cluster()
           const role = freshName('ended')
           const on = newTopic === undefined ? topic : freshName('coordination')
@@ -110,7 +110,7 @@ describe.each(kinds())('lifecycle: $name', ({ name, kind }) => {
             const startedAt = performance.now()
             const leadership = await successor.acquire(role)
             expect(performance.now() - startedAt).toBeLessThan(leaseMs + slackMs)
-            if (mints === undefined) {
+            if (bumps === undefined) {
               expect(leadership.token.producerEpoch, 'nobody but the successor minted').toBe(0)
             }
             await leadership.renew()
@@ -256,7 +256,7 @@ describe.each(kinds())('lifecycle: $name', ({ name, kind }) => {
           for (let renewal = 0; renewal < 5; renewal += 1) await leadership.renew()
           if (round === 5) {
             abort.abort()
-            await mintByHand(bootstrap, role)
+            await bumpByHand(bootstrap, role)
             await expect(leadership.renew()).rejects.toMatchObject({ code: 'FENCED' })
           } else {
             expect(await leadership.resign()).toBe('resigned')

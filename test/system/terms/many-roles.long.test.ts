@@ -150,7 +150,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
             .map(({ role, token }) => [role, FencingToken.parse(String(token))]),
         )
       const [before, after] = [tokens(first), tokens(second)]
-      const mints = roles.map((role) => {
+      const bumps = roles.map((role) => {
         const [from, to] = [before.get(role), after.get(role)]
         expect(to?.producerId).toBe(from?.producerId)
         return (to?.producerEpoch ?? 0) - (from?.producerEpoch ?? 0)
@@ -161,10 +161,10 @@ describe.each(kinds())('$name', ({ name, kind }) => {
       )
       tell(
         `${name}: all ${count} led again ${allLedMs.toFixed(0)} ms after kill -9 with a lease of ${timing.leaseMs} ms, event loop p99 ${took.loopDelayP99Ms.toFixed(0)} ms, ${took.loopDelayMaxMs.toFixed(0)} ms at most; ` +
-          `epochs a role rose by 1 in ${mints.filter((mint) => mint === 1).length} and by 3 in ${mints.filter((mint) => mint === 3).length}`,
+          `epochs a role rose by 1 in ${bumps.filter((bump) => bump === 1).length} and by 3 in ${bumps.filter((bump) => bump === 3).length}`,
       )
       // Where the first was killed in mid-renewal, the abort raises the epoch too, and a second mint is needed.
-      expect(mints.filter((mint) => mint !== 1 && mint !== 3)).toEqual([])
+      expect(bumps.filter((bump) => bump !== 1 && bump !== 3)).toEqual([])
       expect(took.led).toBe(count)
       expect(allLedMs, 'not one stagger after the other').toBeLessThan(timing.leaseMs + rounds(40_000, 100_000))
       expect(took.loopDelayP99Ms).toBeLessThan(200)

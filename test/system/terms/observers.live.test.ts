@@ -4,6 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
+import { bumpOnce } from '../../support/epoch-bumps.js'
 import { rounds, tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
 import { makeTopic } from '../../support/hand-writer.js'
@@ -12,8 +13,7 @@ import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 import { LiveClients } from '../../support/live.js'
 import { silentLogger } from '../../support/logger.js'
-import { mintByHand } from '../../support/lookup.js'
-import { mintOnce } from '../../support/mints.js'
+import { bumpByHand } from '../../support/lookup.js'
 import { WireConnection } from '../../support/wire.js'
 import { who } from './who.js'
 
@@ -121,7 +121,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       const freeAt = performance.now()
       await clients.watched('control', { topic }).client.acquire(freshName('role'))
       const freeMs = performance.now() - freeAt
-      await mintByHand(bootstrap, role)
+      await bumpByHand(bootstrap, role)
       const startedAt = performance.now()
       await clients.watched('member', { topic }).client.acquire(role)
       const tookMs = performance.now() - startedAt
@@ -139,12 +139,12 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
         const topic = await makeTopic(clients.kafka)
         const role = freshName('role')
         let isOver = false
-        let mints = 0
-        await mintOnce(stranger, role)
-        const minting = (async () => {
+        let bumps = 0
+        await bumpOnce(stranger, role)
+        const bumping = (async () => {
           while (!isOver) {
-            await mintOnce(stranger, role)
-            mints += 1
+            await bumpOnce(stranger, role)
+            bumps += 1
             await delay(300)
           }
         })()
@@ -154,8 +154,8 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
           isOver = true
         })
         const tookMs = performance.now() - startedAt
-        await minting
-        tell(`${kindName}: past ${mints} mints of a stranger after ${tookMs.toFixed(0)} ms, a lease being 3000 ms`)
+        await bumping
+        tell(`${kindName}: past ${bumps} mints of a stranger after ${tookMs.toFixed(0)} ms, a lease being 3000 ms`)
         expect(tookMs).toBeGreaterThanOrEqual(shortLease.leaseMs - 500)
         expect(tookMs).toBeLessThan(10 * (shortLease.leaseMs + strangerStandsMs))
         expect(leadership.term).toBeGreaterThan(0n)

@@ -118,9 +118,9 @@ describe.each(kinds())('after an outage: $name', ({ name, kind }) => {
       expect(next.term).toBeGreaterThan(first.term)
       // Every slot is long past, so all of them challenge; the look that each makes keeps them from minting over each other.
       expect(next.token.producerId).toBe(first.token.producerId)
-      const mints = next.token.producerEpoch - first.token.producerEpoch
-      tell(`${name}: ${standbys.length} standbys back from an outage minted ${mints} times for one term`)
-      expect(mints).toBeLessThanOrEqual(2 + standbys.length)
+      const bumps = next.token.producerEpoch - first.token.producerEpoch
+      tell(`${name}: ${standbys.length} standbys back from an outage minted ${bumps} times for one term`)
+      expect(bumps).toBeLessThanOrEqual(2 + standbys.length)
       const after = await roleInLog(cluster().bootstrap, topic, role)
       const swept = after.registrations
         .slice(before.registrations.length)

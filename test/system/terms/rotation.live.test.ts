@@ -4,12 +4,12 @@
  */
 import { afterEach, describe, expect, test } from 'vitest'
 import type { CoordinationClient } from '../../../src/index.js'
+import { bumpUntil, lastEpoch } from '../../support/epoch-bumps.js'
 import { tell } from '../../support/form.js'
 import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds, knowsTransactionVersion2 } from '../../support/kinds.js'
 import { useLiveClients } from '../../support/live.js'
 import { describeRoles, lookWhenFinished } from '../../support/lookup.js'
-import { lastEpoch, mintUntil } from '../../support/mints.js'
 import { JavaMember } from '../interop/java-member.js'
 
 const commits = 8
@@ -43,11 +43,11 @@ describe.each(kinds().filter(({ kind }) => kind.transactionVersion === 2))('$nam
       const observer = clientOf('observer')
       await observer.describe(role)
       const [address = ''] = bootstrap
-      await mintUntil(address, role, lastEpoch - commits / 2)
+      await bumpUntil(address, role, lastEpoch - commits / 2)
 
       const java = await JavaMember.start({ bootstrap, role, memberId: 'java' })
       members.push(java)
-      const minted = String(await java.call({ do: 'init' }))
+      const bumped = String(await java.call({ do: 'init' }))
       await java.call({ do: 'register', topic })
       const renew = async (leaseMs: number): Promise<string> => {
         await java.call({ do: 'begin' })
@@ -70,7 +70,7 @@ describe.each(kinds().filter(({ kind }) => kind.transactionVersion === 2))('$nam
           state: 'held',
           holder: 'java',
         })
-        expect(String(status.token)).toBe(minted)
+        expect(String(status.token)).toBe(bumped)
         expect(status.authority).not.toBe('superseded')
         authorities.push(status.authority)
         term ??= status.term
@@ -80,7 +80,7 @@ describe.each(kinds().filter(({ kind }) => kind.transactionVersion === 2))('$nam
       }
       const ids = new Set(tokens.map((token) => token.split(':')[0]))
       expect(ids.size, `the producer id rotated: ${tokens.join(' ')}`).toBe(2)
-      tell(`minted ${minted}, then ${tokens.join(' ')}: ${authorities.join(' ')}`)
+      tell(`minted ${bumped}, then ${tokens.join(' ')}: ${authorities.join(' ')}`)
 
       await renew(lastLeaseMs)
       await java.child.kill()

@@ -67,7 +67,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         const timing = { leaseMs: 6_000, renewIntervalMs: 5_000 }
         const holder = await Member.start({ brokers: proxy.bootstrap, memberId: 'holder', topic, ...timing })
         await holder.acquire(role)
-        const mints = proxy.count('InitProducerId')
+        const bumps = proxy.count('InitProducerId')
         const commit = proxy.rule({ api: 'EndTxn', times: Number.POSITIVE_INFINITY }, { do: 'holdAnswer' })
         const sending = holder.ask({ do: 'send', role, record: oneRecord(guarded, 'applied') })
         await (await commit.hit()).responded
@@ -83,7 +83,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         const { error } = await sending
         if (error !== undefined) expect(error.code).toBe('COMMIT_UNKNOWN')
         expect(outcomesOf(await readCommittedLog(bootstrap, guarded), 'applied')).toEqual(['committed'])
-        expect(proxy.count('InitProducerId')).toBe(mints)
+        expect(proxy.count('InitProducerId')).toBe(bumps)
         await expectLeads(successor)
         expect((await standby.describe(role)).token).toEqual(successor.token)
         await holder.end()
@@ -251,7 +251,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         const producer = await HandMade.open(bootstrap, role)
         const client = clientOf('observer')
         try {
-          const { errorCode, ...pair } = await untilIdle(() => producer.mint())
+          const { errorCode, ...pair } = await untilIdle(() => producer.bump())
           expect(errorCode).toBe(0)
           expect(await untilIdle(() => producer.addPartition(pair, topic))).toBe(0)
           expect((await producer.produce(pair, topic, [leaseOf(role, pair)])).errorCode).toBe(0)
@@ -346,13 +346,13 @@ describe.each(kinds())('$name', ({ kind }) => {
         const acquired = client.acquire(wanted)
         await untilWaiting(holder, wanted, ['busy'])
         await lookWhenFinished(bootstrap, led)
-        const [described, minted] = [proxy.seen('DescribeTransactions'), proxy.seen('InitProducerId')]
+        const [described, bumped] = [proxy.seen('DescribeTransactions'), proxy.seen('InitProducerId')]
         const block = proxy.rule({ api: 'Produce' }, { do: 'hold' })
         expect(await held.resign()).toBe('resigned')
         await described
         const sending = leadership.send(oneRecord(guarded, 'held up'))
         await block.hit()
-        await (await minted).responded
+        await (await bumped).responded
         expect(outcomesOf(await readCommittedLog(bootstrap, guarded), 'held up'), 'it was minted meanwhile').toEqual([])
         block.release()
         await sending

@@ -270,7 +270,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         const guarded = await guardedTopic(bootstrap)
         const producer = await HandMade.open(bootstrap, freshName('by-hand'))
         try {
-          const { errorCode, ...pair } = await untilIdle(() => producer.mint())
+          const { errorCode, ...pair } = await untilIdle(() => producer.bump())
           expect(errorCode).toBe(0)
           await act(producer, pair, guarded)
         } finally {

@@ -222,7 +222,7 @@ test('a coordinator dates a transaction by its own clock, and the next one measu
   cluster.createTopic(topic)
   cluster.setBrokerClock(2, -5_000)
   cluster.moveCoordinator('id', 2)
-  const pair = await clock.settle(client.minted('id'))
+  const pair = await clock.settle(client.bumped('id'))
   await clock.settle(client.begin('id', pair, topic))
   const startMs = clock.wallNow() - 5_000
   await clock.advance(1_000)
@@ -244,7 +244,7 @@ test('a broker that loads any partition of the state topic lists no transactions
   const { clock, cluster, client } = modelOf({ brokers: 3, timings: { loadMs: () => 100 } })
   const home = cluster.coordinatorOf('id')
   const other = ['a', 'b', 'c'].find((id) => cluster.coordinatorOf(id) !== home) ?? ''
-  await clock.settle(client.minted('id'))
+  await clock.settle(client.bumped('id'))
   const list = async (nodeId: number): Promise<unknown> =>
     client.send(await client.broker(nodeId), { api: 'ListTransactions', states: [], longerThanMs: -1 })
   const former = cluster.coordinatorOf(other)

@@ -57,7 +57,7 @@ test('the last batch of a producer stays, empty, and a reader passes through it'
   const { clock, cluster, client } = modelOf()
   cluster.createTopic(topic, { configs })
   const write = async (id: string, value: string): Promise<Pair> => {
-    const pair = await client.minted(id)
+    const pair = await client.bumped(id)
     await client.begin(id, pair, topic)
     await client.produce(topic, [record('a', value)], { transactionalId: id, pair })
     await client.ended(id, pair, true)
@@ -105,7 +105,7 @@ test('a tombstone outlives the first pass that meets it by its retention, and go
 test('a marker stays with the data of its transaction, then as long as a tombstone; aborted data goes at once', async () => {
   const { clock, cluster, client } = modelOf()
   cluster.createTopic(topic, { configs })
-  const pair = await clock.settle(client.minted('id'))
+  const pair = await clock.settle(client.bumped('id'))
   for (const [round, committed] of [false, true, true].entries()) {
     await clock.settle(client.begin('id', pair, topic))
     const batch = { transactionalId: 'id', pair, baseSequence: round }
@@ -132,7 +132,7 @@ test('nothing at or above the last stable offset is touched', async () => {
   cluster.createTopic(topic, { configs })
   await clock.settle(client.produce(topic, [record('a', '1')]))
   await clock.settle(client.produce(topic, [record('a', '2')]))
-  const pair = await clock.settle(client.minted('id'))
+  const pair = await clock.settle(client.bumped('id'))
   await clock.settle(client.begin('id', pair, topic))
   await clock.settle(client.produce(topic, [record('a', '3')], { transactionalId: 'id', pair }))
   await clock.settle(client.produce(topic, [record('a', '4')]))

@@ -14,34 +14,34 @@ test('a later producer id may be the smaller one, where another broker hands it 
   for (const id of ids) if (!byBroker.has(cluster.coordinatorOf(id))) byBroker.set(cluster.coordinatorOf(id), id)
   const [first = '', last = ''] = [...byBroker.values()]
   expect(byBroker.size).toBe(3)
-  const low = await clock.settle(client.minted(first))
-  const high = await clock.settle(client.minted(last))
+  const low = await clock.settle(client.bumped(first))
+  const high = await clock.settle(client.bumped(last))
   expect([low.producerId, high.producerId]).toEqual([0n, 1_000n])
   cluster.moveCoordinator(last, cluster.coordinatorOf(first))
   cluster.forgetTransactionalId(last)
   client.forgetPlaces()
-  expect(await clock.settle(client.minted(last))).toEqual({ producerId: 1n, producerEpoch: 0 })
+  expect(await clock.settle(client.bumped(last))).toEqual({ producerId: 1n, producerEpoch: 0 })
 })
 
 test('a broker that starts again takes a fresh block of producer ids', async () => {
   const { clock, cluster, client } = modelOf()
-  expect(await clock.settle(client.minted('before'))).toEqual({ producerId: 0n, producerEpoch: 0 })
+  expect(await clock.settle(client.bumped('before'))).toEqual({ producerId: 0n, producerEpoch: 0 })
   cluster.stopBroker(1)
   cluster.startBroker(1)
-  expect(await clock.settle(client.minted('after'))).toEqual({ producerId: 1_000n, producerEpoch: 0 })
+  expect(await clock.settle(client.bumped('after'))).toEqual({ producerId: 1_000n, producerEpoch: 0 })
 })
 
 test('an id is forgotten when it was idle for too long, and never with a transaction open', async () => {
   const { clock, cluster, client } = modelOf()
   cluster.createTopic(topic)
-  const pair = await clock.settle(client.minted('idle'))
+  const pair = await clock.settle(client.bumped('idle'))
   await clock.advance(weekMs)
   expect(cluster.transactionalId('idle')).toMatchObject(pair)
   await clock.advance(1)
   expect(cluster.transactionalId('idle')).toBeUndefined()
   expect(await clock.settle(client.describe('idle'))).toMatchObject({ errorCode: 105 })
   expect(await clock.settle(client.endTransaction('idle', pair, true))).toBe(49)
-  const next = await clock.settle(client.minted('idle', pair))
+  const next = await clock.settle(client.bumped('idle', pair))
   expect(next.producerEpoch).toBe(0)
   expect(next.producerId).not.toBe(pair.producerId)
 
@@ -54,8 +54,8 @@ test('a move of the coordinator keeps the state that was on its way or loses it,
   const outcomes = new Set<number | undefined>()
   for (let seed = 1; seed <= 20; seed += 1) {
     const { clock, cluster, client } = modelOf({ brokers: 3, timings: { stateWriteMs: () => 10 } }, seed)
-    const first = await clock.settle(client.minted('role'))
-    const second = client.mint('role')
+    const first = await clock.settle(client.bumped('role'))
+    const second = client.bump('role')
     await clock.advance(5)
     expect(cluster.transactionalId('role')).toMatchObject(first)
     cluster.moveCoordinator('role', cluster.coordinatorOf('role') === 1 ? 2 : 1)
@@ -70,7 +70,7 @@ test('a coordinator that takes over answers 14 while it loads, then goes on with
   const timings = { markerMs: () => 50, loadMs: () => 100 }
   const { clock, cluster, client } = modelOf({ brokers: 3, timings })
   cluster.createTopic(topic)
-  const pair = await clock.settle(client.minted('role'))
+  const pair = await clock.settle(client.bumped('role'))
   await clock.settle(client.begin('role', pair, topic))
   await clock.settle(client.write('role', pair, topic, ['committed']))
   expect(await clock.settle(client.endTransaction('role', pair, true))).toBe(0)
@@ -78,7 +78,7 @@ test('a coordinator that takes over answers 14 while it loads, then goes on with
   const to = cluster.coordinatorOf('role') === 1 ? 2 : 1
   cluster.moveCoordinator('role', to)
   const node = await clock.settle(client.broker(to))
-  expect(await clock.settle(client.mint('role', undefined, { node }))).toMatchObject({ errorCode: 14 })
+  expect(await clock.settle(client.bump('role', undefined, { node }))).toMatchObject({ errorCode: 14 })
   expect(await clock.settle(client.describe('role', { node }))).toMatchObject({ errorCode: 14 })
   await clock.advance(100)
   expect(await clock.settle(client.describe('role', { node }))).toMatchObject({ state: 'CompleteCommit', ...pair })
@@ -90,7 +90,7 @@ test('a coordinator that takes over answers 14 while it loads, then goes on with
 test('a batch that comes between the end of a transaction and its marker slips into it', async () => {
   const { clock, cluster, client } = modelOf({ timings: { markerMs: () => 50 } })
   cluster.createTopic(topic)
-  const pair = await clock.settle(client.minted('role'))
+  const pair = await clock.settle(client.bumped('role'))
   await clock.settle(client.begin('role', pair, topic))
   await clock.settle(client.write('role', pair, topic, ['first']))
   expect(await clock.settle(client.endTransaction('role', pair, true))).toBe(0)
@@ -103,7 +103,7 @@ test('a batch that comes between the end of a transaction and its marker slips i
 test('a batch to a partition without records of the transaction is put off with 19 while it ends', async () => {
   const { clock, cluster, client } = modelOf({ timings: { markerMs: () => 50 } })
   cluster.createTopic(topic)
-  const pair = await clock.settle(client.minted('role'))
+  const pair = await clock.settle(client.bumped('role'))
   await clock.settle(client.begin('role', pair, topic))
   expect(await clock.settle(client.endTransaction('role', pair, false))).toBe(0)
   const early = await clock.settle(client.produce(topic, ['early'], { transactionalId: 'role', pair }))
@@ -116,7 +116,7 @@ test('each state of an end is told, and holds up a mint with 51', async () => {
   const timings = { stateWriteMs: () => 10, markerMs: () => 10, completeMs: () => 10 }
   const { clock, cluster, client } = modelOf({ timings })
   cluster.createTopic(topic)
-  const pair = await clock.settle(client.minted('role'))
+  const pair = await clock.settle(client.bumped('role'))
   await clock.settle(client.begin('role', pair, topic))
   const ended = client.endTransaction('role', pair, true)
   const seen: string[] = []
@@ -124,13 +124,13 @@ test('each state of an end is told, and holds up a mint with 51', async () => {
   for (let step = 0; step < 12; step += 1) {
     const { state } = await clock.settle(client.describe('role'))
     if (seen.at(-1) !== state) seen.push(state)
-    if (state !== 'CompleteCommit') codes.add((await clock.settle(client.mint('role'))).errorCode)
+    if (state !== 'CompleteCommit') codes.add((await clock.settle(client.bump('role'))).errorCode)
     await clock.advance(5)
   }
   expect(await ended).toBe(0)
   expect(seen).toEqual(['Ongoing', 'PrepareCommit', 'CompleteCommit'])
   expect(codes).toEqual(new Set([51]))
-  expect(await clock.settle(client.minted('role'))).toEqual(later(pair))
+  expect(await clock.settle(client.bumped('role'))).toEqual(later(pair))
 })
 
 test('a marker waits for a partition without a leader, and so does the next mint', async () => {
@@ -138,25 +138,25 @@ test('a marker waits for a partition without a leader, and so does the next mint
   const id = ['a', 'b', 'c', 'd', 'e'].find((name) => cluster.coordinatorOf(name) !== 1) ?? ''
   cluster.createTopic(topic, { replicationFactor: 1 })
   expect(cluster.position(topic, 0)).toMatchObject({ leaderId: 1 })
-  const pair = await clock.settle(client.minted(id))
+  const pair = await clock.settle(client.bumped(id))
   await clock.settle(client.begin(id, pair, topic))
   await clock.settle(client.write(id, pair, topic, ['committed']))
   cluster.stopBroker(1)
   expect(cluster.position(topic, 0)).toMatchObject({ leaderId: -1 })
   expect(await clock.settle(client.endTransaction(id, pair, true))).toBe(0)
   await clock.advance(60_000)
-  expect(await clock.settle(client.mint(id))).toMatchObject({ errorCode: 51 })
+  expect(await clock.settle(client.bump(id))).toMatchObject({ errorCode: 51 })
   expect(await clock.settle(client.describe(id))).toMatchObject({ state: 'PrepareCommit' })
   cluster.startBroker(1)
   await clock.advance(0)
   expect(await clock.settle(client.describe(id))).toMatchObject({ state: 'CompleteCommit' })
-  expect(await clock.settle(client.minted(id))).toEqual(later(pair))
+  expect(await clock.settle(client.bumped(id))).toEqual(later(pair))
 })
 
 test('a transaction past its timeout is ended at the next scan, on the clock of the cluster', async () => {
   const { clock, cluster, client } = modelOf({ timings: { timeoutScanMs: () => 10_000 } })
   cluster.createTopic(topic)
-  const pair = await clock.settle(client.minted('role', undefined, 5_000))
+  const pair = await clock.settle(client.bumped('role', undefined, 5_000))
   await clock.settle(client.begin('role', pair, topic))
   await clock.advance(9_990)
   expect(cluster.transactionalId('role')).toMatchObject({ state: 'Ongoing', ...pair })
@@ -170,7 +170,7 @@ test('an id is brought to an epoch only upward, and with no transaction open', a
   const { clock, cluster, client } = modelOf()
   cluster.createTopic(topic)
   expect(() => cluster.ageTransactionalId('role', 5)).toThrow("No transactional id 'role' is known")
-  const pair = await clock.settle(client.minted('role'))
+  const pair = await clock.settle(client.bumped('role'))
   cluster.ageTransactionalId('role', 100)
   expect(() => cluster.ageTransactionalId('role', 99)).toThrow('can rise from 100 to 32766, not to 99')
   expect(() => cluster.ageTransactionalId('role', 32_767)).toThrow('can rise from 100 to 32766, not to 32767')

@@ -102,11 +102,11 @@ test.each([
 test('every API has an answer that is a code', async () => {
   const { clock, cluster, client } = modelOf()
   cluster.createTopic(topic)
-  const pair = await clock.settle(client.minted('id'))
+  const pair = await clock.settle(client.bumped('id'))
   const group = 'group'
   const node = await clock.settle(client.leader(topic))
   const requests: readonly (readonly [api: string, ask: () => Promise<unknown>])[] = [
-    ['InitProducerId', async () => (await client.mint('id')).errorCode],
+    ['InitProducerId', async () => (await client.bump('id')).errorCode],
     ['AddPartitionsToTxn', async () => (await client.addPartitions('id', pair, [topic]))[0]],
     ['AddOffsetsToTxn', () => client.addOffsets('id', pair, group)],
     ['TxnOffsetCommit', () => client.commitOffset('id', pair, group, topic, 1n, { node })],

@@ -57,7 +57,7 @@ test('a leader that takes over keeps everything by default', async () => {
 test('a transaction that was cut off with its records is known no more, one before it is', async () => {
   const { clock, cluster, client } = modelOf({ ...slow, brokers: 3 })
   cluster.createTopic(topic)
-  const pair = await clock.settle(client.minted('id'))
+  const pair = await clock.settle(client.bumped('id'))
   await clock.settle(client.begin('id', pair, topic))
   await clock.settle(client.write('id', pair, topic, ['replicated']))
   const lost = client.produce(topic, ['lost'], { transactionalId: 'id', pair, baseSequence: 1 })

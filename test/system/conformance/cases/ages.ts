@@ -15,7 +15,7 @@ export const ageCases: readonly ContractCase[] = [
     where: filtersByAge,
     body: async (client) => {
       const [id, first, second] = [freshName('id'), await client.topic(), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       for (const committed of [true, false]) {
         const startMs = await begun(client, id, pair, first)
         await client.wait(200)
@@ -31,7 +31,7 @@ export const ageCases: readonly ContractCase[] = [
     where: filtersByAge,
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const startMs = await begun(client, id, pair, topic)
       await client.ended(id, pair, true)
       // Only a response within the millisecond of its request tells the broker's time exactly.
@@ -56,12 +56,12 @@ export const ageCases: readonly ContractCase[] = [
     where: (facts) => !isBefore(facts, 4.1),
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      let pair = await client.minted(id)
+      let pair = await client.bumped(id)
       await expectAge(client, id, pair, -1)
       for (const isOpen of [false, true]) {
         await begun(client, id, pair, topic)
         if (!isOpen) await client.ended(id, pair, true)
-        pair = await client.minted(id)
+        pair = await client.bumped(id)
         await expectAge(client, id, pair, -1)
       }
     },
@@ -71,10 +71,10 @@ export const ageCases: readonly ContractCase[] = [
     where: (facts) => filtersByAge(facts) && isBefore(facts, 4.1),
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const startMs = await begun(client, id, pair, topic)
       await client.ended(id, pair, true)
-      await expectAge(client, id, await client.minted(id), startMs)
+      await expectAge(client, id, await client.bumped(id), startMs)
       expect(await client.describe(id)).toMatchObject({ state: 'Empty' })
     },
   },
@@ -89,7 +89,7 @@ export const ageCases: readonly ContractCase[] = [
       const pairs = new Map<string, Pair>()
       for (const id of [old, unasked, young]) {
         if (id === young) await client.wait(500)
-        const pair = await client.minted(id)
+        const pair = await client.bumped(id)
         pairs.set(id, pair)
         await client.begin(id, pair, topic)
         await client.ended(id, pair, true)
@@ -114,7 +114,7 @@ export const ageCases: readonly ContractCase[] = [
     where: (facts) => hasThreeBrokers(facts) && filtersByAge(facts),
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const startMs = await begun(client, id, pair, topic)
       await client.ended(id, pair, true)
       const former = await client.coordinator(id)

@@ -3,7 +3,7 @@ import { expect } from 'vitest'
 import { freshName } from '../../../support/kafka-suites.js'
 import { type ContractClient, later, noPair, only, type Pair } from '../client.js'
 import { type ContractCase, isBefore, verifiesOffsets, verifiesRecords } from './case.js'
-import { isDoubleFence } from './mints.js'
+import { isDoubleFence } from './epoch-bumps.js'
 
 interface Standing {
   readonly id: string
@@ -82,8 +82,8 @@ export const fencingCases: readonly ContractCase[] = [
     name: 'fences whoever held the id before the last mint, by request and version',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
-      const successor = await client.minted(id)
+      const pair = await client.bumped(id)
+      const successor = await client.bumped(id)
       expect(await codesOf(client, { id, pair, topic })).toEqual(fenceOf(client, false))
       await expectNoCommit(client, topic)
       expect(await client.describe(id)).toMatchObject({ state: 'Empty', ...successor })
@@ -93,10 +93,10 @@ export const fencingCases: readonly ContractCase[] = [
     name: 'fences whoever had a transaction open that the mint aborted, and leaves nothing of it to readers',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       await client.begin(id, pair, topic)
       await client.write(id, pair, topic, ['open'])
-      await client.minted(id)
+      await client.bumped(id)
       expect(await codesOf(client, { id, pair, topic })).toEqual(fenceOf(client))
       const log = await client.log(topic)
       expect(log.map(({ control }) => control)).toEqual([undefined, 'abort'])
@@ -107,11 +107,11 @@ export const fencingCases: readonly ContractCase[] = [
     name: 'fences the old holder in the middle of the new one’s transaction, which is not disturbed',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       await client.begin(id, pair, topic)
       await client.write(id, pair, topic, ['first'])
       await client.ended(id, pair, true)
-      const successor = await client.minted(id)
+      const successor = await client.bumped(id)
       await client.begin(id, successor, topic)
       await client.write(id, successor, topic, ['second'])
       expect(await codesOf(client, { id, pair, topic })).toEqual(fenceOf(client))
@@ -130,7 +130,7 @@ export const fencingCases: readonly ContractCase[] = [
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       // One that another id has, so that nothing of it can be guessed from its number.
-      const pair = await client.minted(freshName('id'))
+      const pair = await client.bumped(freshName('id'))
       const told = await codesOf(client, { id, pair, topic })
       const refusals = Object.entries(fenceOf(client, false)).map(([request, code]) => [request, code === 0 ? 0 : 49])
       expect(told).toEqual(Object.fromEntries(refusals))
@@ -142,7 +142,7 @@ export const fencingCases: readonly ContractCase[] = [
     name: 'fences a pair of a later epoch, answers 49 to one of another producer id and 42 without a transactional id',
     body: async (client) => {
       const [id, topic, group] = [freshName('id'), await client.topic(), freshName('group')]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const node = await client.coordinator(id)
       const [records, offsets] = [verifiesRecords(client.target.facts), verifiesOffsets(client.target.facts)]
       const [above, other] = [later(pair), { ...pair, producerId: pair.producerId + 1_000_000n }]
@@ -169,8 +169,8 @@ export const fencingCases: readonly ContractCase[] = [
     where: (facts) => !isBefore(facts, 4),
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const deposed = await client.minted(id)
-      const successor = await client.minted(id)
+      const deposed = await client.bumped(id)
+      const successor = await client.bumped(id)
       const node = await client.coordinator(id)
       const late = (committed: boolean): Promise<unknown> =>
         client.target.other.ask(node, { api: 'EndTxn', transactionalId: id, ...deposed, committed }, 5)
@@ -189,7 +189,7 @@ export const fencingCases: readonly ContractCase[] = [
     where: (facts) => facts.transactionVersion === 2,
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const first = await client.minted(id)
+      const first = await client.bumped(id)
       const node = await client.coordinator(id)
       const end = (pair: Pair, committed: boolean): Promise<unknown> =>
         client.target.other.ask(node, { api: 'EndTxn', transactionalId: id, ...pair, committed }, 5)
@@ -205,7 +205,7 @@ export const fencingCases: readonly ContractCase[] = [
       expect(await end(later(first, 2), true)).toMatchObject({ errorCode: 48 })
       const [, marker] = await client.log(topic)
       expect(marker).toMatchObject({ control: 'commit', ...later(first) })
-      expect(await client.minted(id)).toEqual(later(first, 3))
+      expect(await client.bumped(id)).toEqual(later(first, 3))
     },
   },
   {
@@ -213,7 +213,7 @@ export const fencingCases: readonly ContractCase[] = [
     where: (facts) => facts.transactionVersion === 0 && !isBefore(facts, 4),
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const request = { api: 'EndTxn', transactionalId: id, ...pair, committed: true } as const
       await client.begin(id, pair, topic)
       const response = await client.target.other.ask(await client.coordinator(id), request, 5)
@@ -226,12 +226,12 @@ export const fencingCases: readonly ContractCase[] = [
     name: 'lets the pair before a fence be swapped where its transaction.version is 2, and refuses it where it is 0',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       await client.begin(id, pair, topic)
-      expect(await client.mint(id)).toMatchObject({ errorCode: 51 })
+      expect(await client.bump(id)).toMatchObject({ errorCode: 51 })
       await client.finished(id)
       const { facts } = client.target
-      const response = await client.mint(id, pair)
+      const response = await client.bump(id, pair)
       if (facts.transactionVersion === 0) expect(response).toMatchObject({ errorCode: 90 })
       else if (isDoubleFence(facts)) expect(response).toMatchObject({ errorCode: 90 })
       else expect(response).toEqual({ errorCode: 0, ...later(pair) })

@@ -433,7 +433,7 @@ export const groupCases: readonly ContractCase[] = [
       const [id, topic] = [freshName('id'), await client.topic()]
       const [member] = await settledMember(client)
       const { groupId, memberId } = member
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const node = await client.coordinator(groupId, 'group')
       const commit = async (named: { readonly generationId?: number; readonly memberId?: string }) => {
         const topics = [{ topic, partitions: [{ partition: 0, offset: 3n, metadata: null }] }]

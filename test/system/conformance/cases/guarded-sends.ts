@@ -168,7 +168,7 @@ export const guardedSendCases: readonly ContractCase[] = [
       lead(client, async (scene) => {
         const { leadership, commands, offset } = scene
         await leadership.send(record(commands, 'before'), offset('1'))
-        await client.minted(leadership.role)
+        await client.bumped(leadership.role)
         for (const records of [[record(commands, 'after')], []]) {
           await expect(leadership.send(records, offset('2'))).rejects.toMatchObject({ code: 'FENCED' })
         }
@@ -182,7 +182,7 @@ export const guardedSendCases: readonly ContractCase[] = [
       lead(client, async (scene) => {
         const { leadership, connection, commands, offset } = scene
         // The next answer is a refusal of the token, which tells nothing of the first.
-        connection.applied = () => client.minted(leadership.role)
+        connection.applied = () => client.bumped(leadership.role)
         const sent = leadership.send(record(commands, 'unknown'), offset('1'))
         await expect(sent).rejects.toMatchObject({ code: 'COMMIT_UNKNOWN' })
         expect(await committed(scene, commands)).toEqual(['unknown'])

@@ -77,7 +77,7 @@ export const logCases: readonly ContractCase[] = [
     body: async (client) => {
       const id = freshName('id')
       const topics = [await client.topic({ 'message.timestamp.type': 'LogAppendTime' }), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const old = client.now() - 600_000n
       for (const topic of topics) {
         await client.begin(id, pair, topic)
@@ -99,7 +99,7 @@ export const logCases: readonly ContractCase[] = [
     name: 'shows a marker as one control batch of its producer, without records',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       for (const [round, committed] of [true, false].entries()) {
         await client.begin(id, pair, topic)
         await client.write(id, pair, topic, ['x'], round)
@@ -116,7 +116,7 @@ export const logCases: readonly ContractCase[] = [
     name: 'holds the last stable offset at the first open transaction, and shows everything above it all the same',
     body: async (client) => {
       const [open, other, topic] = [freshName('id'), freshName('id'), await client.topic()]
-      const [first, second] = [await client.minted(open), await client.minted(other)]
+      const [first, second] = [await client.bumped(open), await client.bumped(other)]
       await client.produce(topic, ['before'])
       await client.begin(open, first, topic)
       expect((await client.stable(topic)).offset).toBe(1n)
@@ -229,7 +229,7 @@ export const logCases: readonly ContractCase[] = [
       const [nothing, waitedMs] = await timed(client.fetch(topic, 0n, { maxWaitMs: 300 }))
       expect(nothing).toMatchObject({ errorCode: 0, batches: [] })
       expect(waitedMs).toBeGreaterThanOrEqual(290)
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       await client.begin(id, pair, topic)
       const waking = timed(client.fetch(topic, 0n, { maxWaitMs: 10_000 }))
       await client.wait(20)

@@ -51,7 +51,7 @@ export const refusalCases: readonly ContractCase[] = [
     name: 'refuses a batch of a producer without a sequence with 87',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       await client.begin(id, pair, topic)
       const refused = await client.produce(topic, ['x'], { transactionalId: id, pair, baseSequence: -1 })
       expect(refused).toMatchObject({ errorCode: 87, baseOffset: -1n })
@@ -71,10 +71,10 @@ export const refusalCases: readonly ContractCase[] = [
     where: verifiesRecords,
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic({ 'cleanup.policy': 'compact' })]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const early = { transactionalId: id, pair }
       expect(await client.produce(topic, ['without a key'], early)).toMatchObject({ errorCode: 48 })
-      await client.minted(id)
+      await client.bumped(id)
       expect(await client.produce(topic, ['x'.repeat(2_000_000)], early)).toMatchObject({ errorCode: 47 })
     },
   },
@@ -107,8 +107,8 @@ export const refusalCases: readonly ContractCase[] = [
     name: 'refuses a transactional batch of a pair without its id with 53, and under another id',
     body: async (client) => {
       const [id, other, topic] = [freshName('id'), freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
-      await client.minted(other)
+      const pair = await client.bumped(id)
+      await client.bumped(other)
       const forged = { pair, transactional: true }
       expect(await client.produce(topic, ['x'], { transactionalId: null, ...forged })).toMatchObject({ errorCode: 53 })
       if (verifiesRecords(client.target.facts))
@@ -122,7 +122,7 @@ export const refusalCases: readonly ContractCase[] = [
     name: 'takes an idempotent batch in the name of a transaction’s holder, with its next sequence, and shows it at once',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       await client.begin(id, pair, topic)
       await client.write(id, pair, topic, ['own'])
       const forged = { pair, transactional: false, baseSequence: 1 }
@@ -145,14 +145,14 @@ export const refusalCases: readonly ContractCase[] = [
     where: verifiesRecords,
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const forged = { pair: later(pair), transactional: false, baseSequence: 0 }
       expect(await client.produce(topic, ['forged'], forged)).toMatchObject({ errorCode: 0 })
       const elsewhere = await client.topic()
       await client.begin(id, pair, elsewhere)
       await client.ended(id, pair, true)
-      const next = await client.minted(id)
-      const last = await client.minted(id)
+      const next = await client.bumped(id)
+      const last = await client.bumped(id)
       await client.begin(id, last, topic)
       expect(await client.produce(topic, ['old'], { transactionalId: id, pair: next })).toMatchObject({ errorCode: 47 })
       expect(await client.write(id, last, topic, ['mine'])).toBe(1n)
@@ -163,14 +163,14 @@ export const refusalCases: readonly ContractCase[] = [
     name: 'never ends a transaction over a partition where somebody wrote under the highest epoch, and mints never again',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const forged = { pair: { ...pair, producerEpoch: highestEpoch }, transactional: false, baseSequence: 0 }
       expect(await client.produce(topic, ['poison'], forged)).toMatchObject({ errorCode: 0 })
       await client.begin(id, pair, topic)
       expect(await client.produce(topic, ['mine'], { transactionalId: id, pair })).toMatchObject({ errorCode: 47 })
       expect(await client.endTransaction(id, pair, true)).toBe(0)
       for (let tries = 0; tries < wedgeTries; tries += 1) {
-        expect(await client.mint(id)).toMatchObject({ errorCode: 51 })
+        expect(await client.bump(id)).toMatchObject({ errorCode: 51 })
         await client.wait(20)
       }
       expect(await client.describe(id)).toMatchObject({

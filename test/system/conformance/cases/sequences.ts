@@ -24,7 +24,7 @@ export const sequenceCases: readonly ContractCase[] = [
     name: 'answers a repeated batch with the offset that it has, and appends nothing',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const at = { id, pair, topic }
       await client.begin(id, pair, topic)
       expect(await put(client, at, 0, 3)).toEqual([0, 0n])
@@ -48,7 +48,7 @@ export const sequenceCases: readonly ContractCase[] = [
     name: 'refuses a gap, and a batch that is longer or shorter than the one it seems to repeat, with 45',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const at = { id, pair, topic }
       await client.begin(id, pair, topic)
       expect(await put(client, at, 0, 2)).toEqual([0, 0n])
@@ -63,7 +63,7 @@ export const sequenceCases: readonly ContractCase[] = [
     name: 'knows the last five batches of a producer, and refuses an older one with 45',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const at = { id, pair, topic }
       await client.begin(id, pair, topic)
       for (let sequence = 0; sequence <= rememberedBatches; sequence += 1) {
@@ -78,11 +78,11 @@ export const sequenceCases: readonly ContractCase[] = [
     name: 'wants a new epoch to begin with sequence 0, with 45 for any other',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const first = await client.minted(id)
+      const first = await client.bumped(id)
       await client.begin(id, first, topic)
       expect(await put(client, { id, pair: first, topic }, 0)).toEqual([0, 0n])
       await client.ended(id, first, true)
-      const at = { id, pair: await client.minted(id), topic }
+      const at = { id, pair: await client.bumped(id), topic }
       await client.begin(id, at.pair, topic)
       expect(await put(client, at, 1)).toEqual([45, -1n])
       expect(await put(client, at, 0)).toEqual([0, 2n])
@@ -93,10 +93,10 @@ export const sequenceCases: readonly ContractCase[] = [
     name: 'wants sequence 0 behind an abort marker that raised the epoch',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const first = await client.minted(id)
+      const first = await client.bumped(id)
       await client.begin(id, first, topic)
       expect(await put(client, { id, pair: first, topic }, 0)).toEqual([0, 0n])
-      const at = { id, pair: await client.minted(id), topic }
+      const at = { id, pair: await client.bumped(id), topic }
       await client.begin(id, at.pair, topic)
       expect(await put(client, at, 1)).toEqual([45, -1n])
       expect(await put(client, at, 0)).toEqual([0, 2n])
@@ -107,7 +107,7 @@ export const sequenceCases: readonly ContractCase[] = [
     name: 'takes any sequence of a producer that the partition does not know',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       await client.begin(id, pair, topic)
       expect(await put(client, { id, pair, topic }, 7)).toEqual([0, 0n])
       expect(await put(client, { id, pair, topic }, 8)).toEqual([0, 1n])
@@ -118,7 +118,7 @@ export const sequenceCases: readonly ContractCase[] = [
     name: 'tells of each producer its epoch, the time of its last batch and where its transaction began',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const producers = async (): Promise<unknown> => {
         const request = { api: 'DescribeProducers', topic, partitions: [0, 7] } as const
         const { partitions } = await client.send(await client.leader(topic), request)
@@ -134,9 +134,9 @@ export const sequenceCases: readonly ContractCase[] = [
       expect(await producers()).toEqual({ partition: 0, errorCode: 0, producers: [one] })
       await client.ended(id, pair, true)
       expect(await producers()).toMatchObject({ producers: [{ ...pair, transactionStart: -1n }] })
-      const next = await client.minted(id)
+      const next = await client.bumped(id)
       await client.begin(id, next, topic)
-      expect(await client.mint(id)).toMatchObject({ errorCode: 51 })
+      expect(await client.bump(id)).toMatchObject({ errorCode: 51 })
       await client.finished(id)
       const { producerEpoch } = await client.describe(id)
       expect(await producers()).toMatchObject({

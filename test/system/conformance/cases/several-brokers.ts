@@ -10,9 +10,9 @@ export const severalBrokersCases: readonly ContractCase[] = [
     where: hasThreeBrokers,
     body: async (client) => {
       const [id, topic, group] = [freshName('id'), await client.topic(), freshName('group')]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const node = await client.anotherBroker(await client.coordinator(id))
-      expect(await client.mint(id, undefined, { node })).toMatchObject({ errorCode: 16, producerId: -1n })
+      expect(await client.bump(id, undefined, { node })).toMatchObject({ errorCode: 16, producerId: -1n })
       expect(await client.addPartitions(id, pair, [topic], { node })).toEqual([16])
       const addOffsets = { api: 'AddOffsetsToTxn', transactionalId: id, ...pair, groupId: group } as const
       expect(await client.send(node, addOffsets)).toMatchObject({ errorCode: 16 })
@@ -44,7 +44,7 @@ export const severalBrokersCases: readonly ContractCase[] = [
     where: hasThreeBrokers,
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       await client.begin(id, pair, topic)
       await client.write(id, pair, topic, ['first'])
       const node = await client.anotherBroker(await client.leader(topic))
@@ -70,7 +70,7 @@ export const severalBrokersCases: readonly ContractCase[] = [
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       const old = await client.leader(topic)
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       await client.begin(id, pair, topic)
       await client.write(id, pair, topic, ['before'])
       const next = await client.anotherBroker(old)

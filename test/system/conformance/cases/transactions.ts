@@ -5,7 +5,7 @@ import { freshName } from '../../../support/kafka-suites.js'
 import type { ContractClient, Pair } from '../client.js'
 import { later, only, pairOf } from '../client.js'
 import { type ContractCase, isBefore, verifiesOffsets, verifiesRecords } from './case.js'
-import { isDoubleFence } from './mints.js'
+import { isDoubleFence } from './epoch-bumps.js'
 
 export const transactionCases: readonly ContractCase[] = [
   {
@@ -13,7 +13,7 @@ export const transactionCases: readonly ContractCase[] = [
     body: async (client) => {
       const id = freshName('id')
       const [written, empty] = [await client.topic(), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       await client.begin(id, pair, written)
       await client.begin(id, pair, empty)
       expect(await client.write(id, pair, written, ['one', 'two'])).toBe(0n)
@@ -41,7 +41,7 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'keeps the epoch through transactions that EndTxn 4 ends',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       for (let round = 0; round < 5; round += 1) {
         await client.begin(id, pair, topic)
         await client.write(id, pair, topic, [`${round}`], round)
@@ -55,7 +55,7 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'refuses to end a transaction that was not begun, with 48',
     body: async (client) => {
       const id = freshName('id')
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       expect(await client.endTransaction(id, pair, true)).toBe(48)
       expect(await client.endTransaction(id, pair, false)).toBe(48)
       expect(await client.describe(id)).toMatchObject({ state: 'Empty', ...pair })
@@ -65,7 +65,7 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'answers a repeated end alike, and the other end with 48, once the transaction is complete',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       for (const committed of [true, false]) {
         await client.begin(id, pair, topic)
         await client.ended(id, pair, committed)
@@ -79,7 +79,7 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'answers a repeated end with 51 or 0 while it is in flight, and the other end with 48 or 51',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       await client.begin(id, pair, topic)
       const responses = await Promise.all([
         client.endTransaction(id, pair, true),
@@ -96,7 +96,7 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'ends the next transaction of the same epoch by an EndTxn that comes late',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       await client.begin(id, pair, topic)
       await client.write(id, pair, topic, ['first'])
       await client.ended(id, pair, true)
@@ -118,7 +118,7 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'begins nothing where one of the topics or partitions is not there: 3 for it, 55 for the others',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       expect(await client.addPartitions(id, pair, [topic, freshName('missing')])).toEqual([55, 3])
       expect(await client.addPartitions(id, pair, [topic], { partition: 7 })).toEqual([3])
       expect(await client.addPartitions(id, pair, [topic, '__transaction_state'])).toEqual([55, 29])
@@ -130,7 +130,7 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'takes a partition that is enlisted already once more',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       await client.begin(id, pair, topic)
       expect(await client.addPartitions(id, pair, [topic])).toEqual([0])
       await client.ended(id, pair, true)
@@ -143,7 +143,7 @@ export const transactionCases: readonly ContractCase[] = [
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       const elsewhere = await client.topic()
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const { other } = client.target
       const batch = {
         ...pair,
@@ -181,12 +181,12 @@ export const transactionCases: readonly ContractCase[] = [
         producerEpoch: 0,
         topics: [],
       })
-      const pair = await client.minted(id, undefined, 54_321)
-      const minted = await client.describe(id)
+      const pair = await client.bumped(id, undefined, 54_321)
+      const bumped = await client.describe(id)
       // Before 4.1 it is the time of the mint.
       const noBegin = isBefore(facts, 4.1) ? expect.any(BigInt) : -1n
       const always = { errorCode: 0, transactionalId: id, timeoutMs: 54_321, ...pair }
-      expect(minted).toEqual({ ...always, state: 'Empty', startTimeMs: noBegin, topics: [] })
+      expect(bumped).toEqual({ ...always, state: 'Empty', startTimeMs: noBegin, topics: [] })
       await client.begin(id, pair, topic)
       expect(await client.addPartitions(id, pair, [topic], { partition: 1 })).toEqual([0])
       const ongoing = await client.describe(id)
@@ -207,9 +207,9 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'lists the transactions of the states and producers that are asked for, and of those that are old enough',
     body: async (client) => {
       const [open, ended, topic] = [freshName('id'), freshName('id'), await client.topic()]
-      const pair = await client.minted(open)
+      const pair = await client.bumped(open)
       await client.begin(open, pair, topic)
-      const other = await client.minted(ended)
+      const other = await client.bumped(ended)
       await client.begin(ended, other, topic)
       await client.ended(ended, other, true)
       const list = async (
@@ -244,7 +244,7 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'commits the offsets of a group with their transaction, and not with one that is aborted',
     body: async (client) => {
       const [id, topic, group] = [freshName('id'), await client.topic(), freshName('group')]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const add = async (): Promise<void> => {
         const errorCode = await client.settled(
           () => client.addOffsets(id, pair, group),
@@ -282,7 +282,7 @@ export const transactionCases: readonly ContractCase[] = [
       const [topic, group] = [await client.topic(), freshName('group')]
       const begin = async (offset: bigint): Promise<() => Promise<unknown>> => {
         const id = freshName('id')
-        const pair = await client.minted(id)
+        const pair = await client.bumped(id)
         await writeOffset(client, id, pair, group, topic, offset)
         return () => client.ended(id, pair, true)
       }
@@ -297,7 +297,7 @@ export const transactionCases: readonly ContractCase[] = [
     body: async (client) => {
       const [id, topic, group] = [freshName('id'), await client.topic(), freshName('group')]
       const { other } = client.target
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const node = await client.coordinator(group, 'group')
       const isListed = async (): Promise<boolean> =>
         (await other.ask(node, { api: 'ListGroups' }, 1)).groups.some(({ groupId }) => groupId === group)
@@ -324,7 +324,7 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'keeps the leader epoch of an offset, committed in a transaction or outside, and -1 for none',
     body: async (client) => {
       const [id, topic, groupId] = [freshName('id'), await client.topic({}, { partitions: 4 }), freshName('group')]
-      const [pair, node] = [await client.minted(id), await client.coordinator(groupId, 'group')]
+      const [pair, node] = [await client.bumped(id), await client.coordinator(groupId, 'group')]
       const at = { offset: 7n, metadata: '' }
       const taken = async (commit: () => Promise<ApiResponse<'TxnOffsetCommit'>>): Promise<void> => {
         const { topics } = await client.settled(commit, (response) => response.topics[0]?.partitions[0]?.errorCode ?? 0)
@@ -365,7 +365,7 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'refuses the offsets of a group without a name with 24',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       expect(await client.commitOffset(id, pair, '', topic, 1n)).toBe(24)
     },
   },
@@ -373,7 +373,7 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'refuses an offset with metadata of more than 4096 characters with 12, and takes the others of the request',
     body: async (client) => {
       const [id, topic, group] = [freshName('id'), await client.topic({}, { partitions: 3 }), freshName('group')]
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       const commit = async (lengths: readonly number[]): Promise<readonly number[]> => {
         const partitions = lengths.map((length, partition) => ({ partition, offset: 7n, metadata: 'ü'.repeat(length) }))
         const { topics } = await client.send(await client.coordinator(group, 'group'), {
@@ -403,7 +403,7 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'begins an empty transaction for an empty list of partitions',
     body: async (client) => {
       const id = freshName('id')
-      const pair = await client.minted(id)
+      const pair = await client.bumped(id)
       expect(await client.addPartitions(id, pair, [])).toEqual([])
       expect(await client.describe(id)).toMatchObject({ state: 'Ongoing', topics: [] })
       await client.ended(id, pair, true)
@@ -417,7 +417,7 @@ export const transactionCases: readonly ContractCase[] = [
       const { facts } = client.target
       // Waited out below, and yet long enough for what must be done before it is over.
       const timeoutMs = 4_000
-      const pair = await client.minted(id, undefined, timeoutMs)
+      const pair = await client.bumped(id, undefined, timeoutMs)
       await client.begin(id, pair, topic)
       await client.write(id, pair, topic, ['late'])
       const { startTimeMs } = await client.describe(id)
@@ -438,11 +438,11 @@ export const transactionCases: readonly ContractCase[] = [
       })
       const next = later(pair)
       for (let repeat = 0; repeat < 2; repeat += 1) {
-        const swapped = await client.mint(id, pair)
+        const swapped = await client.bump(id, pair)
         if (facts.transactionVersion === 0 || by === 2) expect(swapped).toMatchObject({ errorCode: 90 })
         else expect(swapped).toEqual({ errorCode: 0, ...next })
       }
-      expect(await client.minted(id)).toEqual(later(pair, by + 1))
+      expect(await client.bumped(id)).toEqual(later(pair, by + 1))
     },
   },
 ]

@@ -6,10 +6,10 @@
  */
 import type { Coordinators } from './coordinator.js'
 import type { Deadline } from './deadline.js'
-import { type Minting, type MintLock, mintExpecting, type ProducerPair } from './mint.js'
+import { type BumpLock, bumpExpecting, type EpochBumps, type ProducerPair } from './epoch-bump.js'
 
-export type Minted =
-  | { readonly kind: 'minted'; readonly pair: ProducerPair }
+export type Bumped =
+  | { readonly kind: 'bumped'; readonly pair: ProducerPair }
   /** Somebody else minted after the first mint. The old token is dead all the same. */
   | { readonly kind: 'overtaken' }
   /** The coordinator is finishing a transaction: repeat the lookup. */
@@ -21,24 +21,24 @@ export type Minted =
  * Mints in a turn whose lookup was just answered: twice, unless the first pair `isEnough`. The first mint is written
  * in the tick of this call (I10, fresh knowledge). `secondDeadline` is called once the first has deposed whoever led.
  */
-export async function mintTwice(
-  { coordinators, minting }: { readonly coordinators: Coordinators; readonly minting: Minting },
-  lock: MintLock,
+export async function bumpTwice(
+  { coordinators, epochBumps }: { readonly coordinators: Coordinators; readonly epochBumps: EpochBumps },
+  lock: BumpLock,
   role: string,
   transactionTimeoutMs: number,
   deadline: Deadline,
   secondDeadline: () => Deadline,
   isEnough: (pair: ProducerPair) => boolean = () => false,
-): Promise<Minted> {
-  const first = await lock.mint(transactionTimeoutMs, coordinators.requestDeadline(deadline))
+): Promise<Bumped> {
+  const first = await lock.bump(transactionTimeoutMs, coordinators.requestDeadline(deadline))
   if (first.kind === 'repeat-lookup') return { kind: 'busy' }
   if (first.kind === 'failed') return { kind: 'failed', cause: first.cause }
-  minting.unusedPairs.set(role, first.pair)
-  if (isEnough(first.pair)) return { kind: 'minted', pair: first.pair }
+  epochBumps.unusedPairs.set(role, first.pair)
+  if (isEnough(first.pair)) return { kind: 'bumped', pair: first.pair }
   // Needed whatever transaction.version the cluster runs: any client may end its transactions by EndTxn 5, which hands
   // out the next epoch.
-  const pair = await mintExpecting(coordinators, role, first.pair, transactionTimeoutMs, secondDeadline())
+  const pair = await bumpExpecting(coordinators, role, first.pair, transactionTimeoutMs, secondDeadline())
   if (pair === undefined) return { kind: 'overtaken' }
-  minting.unusedPairs.set(role, pair)
-  return { kind: 'minted', pair }
+  epochBumps.unusedPairs.set(role, pair)
+  return { kind: 'bumped', pair }
 }

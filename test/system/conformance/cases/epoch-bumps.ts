@@ -8,16 +8,16 @@ const lastEpoch = 32_766
 /** So many ids are not handed out by any cluster of these tests. */
 const foreign = 1_000_000_000n
 
-export const mintCases: readonly ContractCase[] = [
+export const bumpCases: readonly ContractCase[] = [
   {
     name: 'mints epoch 0 for an id that it does not know, and one more each time',
     body: async (client) => {
       const id = freshName('id')
-      const first = await client.minted(id)
+      const first = await client.bumped(id)
       expect(first.producerEpoch).toBe(0)
-      expect(await client.minted(id)).toEqual(later(first))
-      expect(await client.minted(id)).toEqual(later(first, 2))
-      const { producerId } = await client.minted(freshName('id'))
+      expect(await client.bumped(id)).toEqual(later(first))
+      expect(await client.bumped(id)).toEqual(later(first, 2))
+      const { producerId } = await client.bumped(freshName('id'))
       expect(producerId).not.toBe(first.producerId)
     },
   },
@@ -26,47 +26,47 @@ export const mintCases: readonly ContractCase[] = [
     body: async (client) => {
       const id = freshName('id')
       const topic = await client.topic()
-      const first = await client.minted(id)
-      expect(await client.minted(id, first)).toEqual(later(first))
-      expect(await client.minted(id, first)).toEqual(later(first))
+      const first = await client.bumped(id)
+      expect(await client.bumped(id, first)).toEqual(later(first))
+      expect(await client.bumped(id, first)).toEqual(later(first))
       await client.begin(id, later(first), topic)
       await client.ended(id, later(first), true)
-      expect(await client.minted(id, first)).toEqual(later(first))
-      expect(await client.minted(id, later(first))).toEqual(later(first, 2))
+      expect(await client.bumped(id, first)).toEqual(later(first))
+      expect(await client.bumped(id, later(first))).toEqual(later(first, 2))
     },
   },
   {
     name: 'refuses a pair that is older, later or of another producer id, with 90 and in version 3 with 47',
     body: async (client) => {
       const id = freshName('id')
-      const first = await client.minted(id)
-      await client.minted(id, first)
-      await client.minted(id, later(first))
+      const first = await client.bumped(id)
+      await client.bumped(id, first)
+      await client.bumped(id, later(first))
       const wrong = [first, later(first, 3), { producerId: foreign, producerEpoch: 2 }]
       for (const expected of wrong) {
-        expect(await client.mint(id, expected)).toEqual({ errorCode: 90, ...noPair })
+        expect(await client.bump(id, expected)).toEqual({ errorCode: 90, ...noPair })
         const request = { api: 'InitProducerId', transactionalId: id, transactionTimeoutMs: 60_000 } as const
         const response = await client.target.other.ask(await client.coordinator(id), { ...request, ...expected }, 3)
         expect(response).toEqual({ errorCode: 47, ...noPair })
       }
-      expect(await client.minted(id)).toEqual(later(first, 3))
+      expect(await client.bumped(id)).toEqual(later(first, 3))
     },
   },
   {
     name: 'refuses the previous pair once somebody minted without one',
     body: async (client) => {
       const id = freshName('id')
-      const first = await client.minted(id)
-      await client.minted(id)
-      expect(await client.mint(id, first)).toMatchObject({ errorCode: 90 })
+      const first = await client.bumped(id)
+      await client.bumped(id)
+      expect(await client.bump(id, first)).toMatchObject({ errorCode: 90 })
     },
   },
   {
     name: 'mints epoch 0 for an id that it does not know, whatever pair was expected',
     body: async (client) => {
-      const minted = await client.minted(freshName('id'), { producerId: foreign, producerEpoch: 7 })
-      expect(minted.producerEpoch).toBe(0)
-      expect(minted.producerId).not.toBe(foreign)
+      const bumped = await client.bumped(freshName('id'), { producerId: foreign, producerEpoch: 7 })
+      expect(bumped.producerEpoch).toBe(0)
+      expect(bumped.producerId).not.toBe(foreign)
     },
   },
   {
@@ -74,15 +74,15 @@ export const mintCases: readonly ContractCase[] = [
     body: async (client) => {
       const id = freshName('id')
       const topic = await client.topic()
-      const first = await client.minted(id)
-      const current = await client.minted(id)
+      const first = await client.bumped(id)
+      const current = await client.bumped(id)
       await client.begin(id, current, topic)
       await client.write(id, current, topic, ['open'])
-      expect(await client.mint(id, first)).toMatchObject({ errorCode: 51 })
+      expect(await client.bump(id, first)).toMatchObject({ errorCode: 51 })
       const { state, producerEpoch } = await client.finished(id)
       expect(state).toBe('CompleteAbort')
       expect(producerEpoch).toBe(isDoubleFence(client.target.facts) ? 3 : 2)
-      expect(await client.mint(id, first)).toMatchObject({ errorCode: 90 })
+      expect(await client.bump(id, first)).toMatchObject({ errorCode: 90 })
     },
   },
   {
@@ -90,12 +90,12 @@ export const mintCases: readonly ContractCase[] = [
     body: async (client) => {
       const id = freshName('id')
       const topic = await client.topic()
-      const first = await client.minted(id)
+      const first = await client.bumped(id)
       await client.begin(id, first, topic)
       await client.write(id, first, topic, ['open'])
-      expect(await client.mint(id)).toEqual({ errorCode: 51, ...noPair })
+      expect(await client.bump(id)).toEqual({ errorCode: 51, ...noPair })
       const by = isDoubleFence(client.target.facts) ? 3 : 2
-      expect(await client.minted(id)).toEqual(later(first, by))
+      expect(await client.bumped(id)).toEqual(later(first, by))
       const [, marker] = await client.log(topic)
       expect(marker).toMatchObject({ control: 'abort', ...later(first, by - 1) })
     },
@@ -104,7 +104,7 @@ export const mintCases: readonly ContractCase[] = [
     name: 'mints in version 1 as in 4',
     body: async (client) => {
       const id = freshName('id')
-      const first = await client.minted(id)
+      const first = await client.bumped(id)
       const request = { api: 'InitProducerId', transactionalId: id, transactionTimeoutMs: 60_000, ...noPair } as const
       const response = await client.target.other.ask(await client.coordinator(id), request, 1)
       expect(response).toEqual({ errorCode: 0, ...later(first) })
@@ -115,21 +115,21 @@ export const mintCases: readonly ContractCase[] = [
     body: async (client) => {
       const id = freshName('id')
       for (const timeoutMs of [0, -1, 900_001]) {
-        expect(await client.mint(id, noPair, { timeoutMs })).toEqual({ errorCode: 50, ...noPair })
+        expect(await client.bump(id, noPair, { timeoutMs })).toEqual({ errorCode: 50, ...noPair })
       }
-      expect(await client.minted(id, noPair, 900_000)).toMatchObject({ producerEpoch: 0 })
+      expect(await client.bumped(id, noPair, 900_000)).toMatchObject({ producerEpoch: 0 })
     },
   },
   {
     name: 'refuses a producer id without an epoch, an epoch without an id, and no transactional id at all, with 42',
     body: async (client) => {
       const id = freshName('id')
-      const { producerId } = await client.minted(id)
+      const { producerId } = await client.bumped(id)
       const node = await client.coordinator(id)
-      expect(await client.mint(id, { producerId, producerEpoch: -1 })).toMatchObject({ errorCode: 42 })
-      expect(await client.mint(id, { producerId: -1n, producerEpoch: 0 })).toMatchObject({ errorCode: 42 })
-      expect(await client.mint('', noPair, { node })).toMatchObject({ errorCode: 42 })
-      expect(await client.minted(id)).toEqual({ producerId, producerEpoch: 1 })
+      expect(await client.bump(id, { producerId, producerEpoch: -1 })).toMatchObject({ errorCode: 42 })
+      expect(await client.bump(id, { producerId: -1n, producerEpoch: 0 })).toMatchObject({ errorCode: 42 })
+      expect(await client.bump('', noPair, { node })).toMatchObject({ errorCode: 42 })
+      expect(await client.bumped(id)).toEqual({ producerId, producerEpoch: 1 })
     },
   },
   {
@@ -138,17 +138,17 @@ export const mintCases: readonly ContractCase[] = [
     body: async (client) => {
       const id = freshName('id')
       const topic = await client.topic()
-      const { producerId } = await client.minted(id)
+      const { producerId } = await client.bumped(id)
       await client.target.age(id, lastEpoch - 1)
-      const last = await client.minted(id)
+      const last = await client.bumped(id)
       expect(last).toEqual({ producerId, producerEpoch: lastEpoch })
-      const next = await client.minted(id)
+      const next = await client.bumped(id)
       expect(next.producerEpoch).toBe(0)
       expect(next.producerId).not.toBe(producerId)
       expect(await client.endTransaction(id, last, true)).toBe(49)
       expect(await client.addPartitions(id, last, [topic])).toEqual([49])
       expect(await client.produce(topic, ['old'], { transactionalId: id, pair: last })).toMatchObject({ errorCode: 49 })
-      expect(await client.mint(id, last)).toMatchObject({ errorCode: 90 })
+      expect(await client.bump(id, last)).toMatchObject({ errorCode: 90 })
     },
   },
   {
@@ -156,13 +156,13 @@ export const mintCases: readonly ContractCase[] = [
     where: ({ ages, kafka }) => ages && kafka === undefined,
     body: async (client) => {
       const id = freshName('id')
-      const { producerId } = await client.minted(id)
+      const { producerId } = await client.bumped(id)
       await client.target.age(id, lastEpoch)
       const last = { producerId, producerEpoch: lastEpoch }
-      const next = await client.minted(id, last)
+      const next = await client.bumped(id, last)
       expect(next.producerEpoch).toBe(0)
       expect(next.producerId).not.toBe(producerId)
-      expect(await client.minted(id, last)).toEqual(next)
+      expect(await client.bumped(id, last)).toEqual(next)
     },
   },
 ]

@@ -21,7 +21,7 @@ const leaseMs = 60_000
 /** Many tests wait for it. An answer that is late where no fault was laid would cost a mint more than they count. */
 const requestTimeoutMs = 3_000
 /** Ten times the aims: three seconds from the timeout of a plain mint, and one from the end of a term. */
-const longestAfterMintMs = 10 * 3_000
+const longestAfterBumpMs = 10 * 3_000
 const longestWithoutLeaderMs = 10 * 1_000
 
 describe.each(kinds())('$name', ({ kind }) => {
@@ -50,11 +50,11 @@ describe.each(kinds())('$name', ({ kind }) => {
           const leadership = await leader.term(1)
           const waitedMs = performance.now() - lostAt - (fault.startsWith('cut') ? 0 : requestTimeoutMs)
           tell(`${kind.transactionVersion}: first mint, ${fault}: led ${waitedMs.toFixed(0)} ms after its timeout`)
-          expect(waitedMs).toBeLessThan(longestAfterMintMs)
+          expect(waitedMs).toBeLessThan(longestAfterBumpMs)
           await leadership.renew()
           // After a mint of which the log does not tell, a term takes two.
-          const mints = fault === 'dropAnswer' || fault === 'cutAnswer' ? 3 : 1
-          expect((await describeRoles(bootstrap, role)).producerEpoch).toBe(mints - 1)
+          const bumps = fault === 'dropAnswer' || fault === 'cutAnswer' ? 3 : 1
+          expect((await describeRoles(bootstrap, role)).producerEpoch).toBe(bumps - 1)
           expect(leader.terms.length).toBe(1)
         } finally {
           await leader.close()
@@ -96,7 +96,7 @@ describe.each(kinds())('$name', ({ kind }) => {
           tell(
             `${kind.transactionVersion}: first mint, late in ${during}: 1 term ended; nobody led for ${leader.gaps[0]?.toFixed(0)} ms`,
           )
-          expect(leader.gaps[0]).toBeLessThan(longestAfterMintMs)
+          expect(leader.gaps[0]).toBeLessThan(longestAfterBumpMs)
           expect(second.term).toBeGreaterThan(first.term)
           await second.send(oneRecord(guarded, 'last'))
           const log = await readCommittedLog(bootstrap, guarded)
@@ -176,7 +176,7 @@ describe.each(kinds())('$name', ({ kind }) => {
             `second mint, late in ${during}: ${leader.terms.length - 1} terms ended; nobody led for ${leader.gaps.map((gap) => gap.toFixed(0)).join()} ms`,
           )
           expect(leader.terms.length).toBe(ends ? 2 : 1)
-          for (const gap of leader.gaps) expect(gap).toBeLessThan(longestAfterMintMs)
+          for (const gap of leader.gaps) expect(gap).toBeLessThan(longestAfterBumpMs)
         } finally {
           await leader.close()
           await proxy.close()
@@ -189,12 +189,12 @@ describe.each(kinds())('$name', ({ kind }) => {
       const role = freshName('mint')
       await usedBefore(bootstrap, role)
       const proxy = await startFrameProxy(bootstrap)
-      const mint = proxy.rule({ api: 'InitProducerId', skip: 1 }, { do: 'hold' })
+      const bump = proxy.rule({ api: 'InitProducerId', skip: 1 }, { do: 'hold' })
       const commit = proxy.rule({ api: 'EndTxn' }, { do: 'hold' })
       const leader = new Leader({ bootstrap: proxy.bootstrap, role, memberId: 'leader', ...settings })
       try {
         await commit.hit()
-        const [held] = mint.treated
+        const [held] = bump.treated
         held?.release()
         await held?.responded
         commit.release()
@@ -289,7 +289,7 @@ describe.each(kinds())('$name', ({ kind }) => {
             `${kind.transactionVersion}: seal, late in ${during}: ${standby.terms.length - 1} terms ended; nobody led for ${gaps} ms`,
           )
           expect(standby.terms.length).toBe(ends ? 2 : 1)
-          for (const gap of standby.gaps) expect(gap).toBeLessThan(longestAfterMintMs)
+          for (const gap of standby.gaps) expect(gap).toBeLessThan(longestAfterBumpMs)
         } finally {
           await standby?.close()
           await holder.close()
@@ -365,8 +365,8 @@ describe.each(kinds())('$name', ({ kind }) => {
             request.api === 'DescribeTransactions' ||
             (request.api === 'InitProducerId' && pairIn(request)?.producerId === -1n),
         )
-        const mints = relevant.flatMap(({ api }, index) => (api === 'InitProducerId' ? [relevant[index - 1]?.api] : []))
-        expect(mints).toEqual(['DescribeTransactions', 'DescribeTransactions', 'DescribeTransactions'])
+        const bumps = relevant.flatMap(({ api }, index) => (api === 'InitProducerId' ? [relevant[index - 1]?.api] : []))
+        expect(bumps).toEqual(['DescribeTransactions', 'DescribeTransactions', 'DescribeTransactions'])
       } finally {
         await leader.close()
         await proxy.close()
@@ -379,7 +379,7 @@ describe.each(kinds())('$name', ({ kind }) => {
 async function usedBefore(bootstrap: readonly string[], role: string): Promise<void> {
   const stranger = await HandMade.open(bootstrap, role)
   try {
-    const pair = await untilIdle(() => stranger.mint())
+    const pair = await untilIdle(() => stranger.bump())
     const guarded = await guardedTopic(bootstrap)
     expect(await untilIdle(() => stranger.addPartition(pair, guarded))).toBe(0)
     expect(await stranger.endTransaction(pair, true)).toMatchObject({ errorCode: 0 })

@@ -38,8 +38,8 @@ export interface TransactionLookup extends ProducerPair {
   readonly repeatedAt?: number
 }
 
-export type MintOutcome =
-  | { readonly kind: 'minted'; readonly pair: ProducerPair }
+export type BumpOutcome =
+  | { readonly kind: 'bumped'; readonly pair: ProducerPair }
   /** The coordinator is finishing another transaction: repeat the lookup. */
   | { readonly kind: 'repeat-lookup' }
   /** Repeat the lookup after a back-off. Nothing was minted, unless `unknown`: then the answer was lost. */
@@ -63,7 +63,7 @@ interface LockQueue {
   fastestLookupMs: number | undefined
 }
 
-/** The parts of a `Cluster` that are made before its `Minting`. */
+/** The parts of a `Cluster` that are made before its `EpochBumps`. */
 interface ClusterParts {
   readonly connection: ClusterConnection
   readonly coordinators: Coordinators
@@ -71,7 +71,7 @@ interface ClusterParts {
 }
 
 /** Hands out turns on the `mint` channel of each broker. */
-export class Minting {
+export class EpochBumps {
   /**
    * The pair that this process minted last for each id, until a lease is committed under it. Such a pair is no
    * stranger's.
@@ -102,13 +102,13 @@ export class Minting {
     deadline: Deadline,
     prepare: () => void = () => {},
     permission: NeededPermission = 'Write',
-  ): Promise<MintLock> {
+  ): Promise<BumpLock> {
     const node = await this.#coordinatorOf(role, permission, deadline)
     deadline.signal?.throwIfAborted()
     const queue = entryOf(this.#queues, node.id, () => ({ taken: false, waiting: [], fastestLookupMs: undefined }))
     if (queue.taken) await this.#wait(queue, priority, deadline, prepare)
     else queue.taken = true
-    return new MintLock(this.#cluster, role, node, queue, () => this.#passOn(queue))
+    return new BumpLock(this.#cluster, role, node, queue, () => this.#passOn(queue))
   }
 
   /**
@@ -174,7 +174,7 @@ export const repeatLookups: RetryRules = {
 }
 
 /** Exclusive use of a broker's `mint` channel until it is released. */
-export class MintLock {
+export class BumpLock {
   readonly #cluster: ClusterParts
   readonly #role: string
   readonly #node: Node
@@ -245,7 +245,7 @@ export class MintLock {
    *
    * @throws CoordinationError when no mint can succeed.
    */
-  async mint(transactionTimeoutMs: number, expiresAt: number, expected?: ProducerPair): Promise<MintOutcome> {
+  async bump(transactionTimeoutMs: number, expiresAt: number, expected?: ProducerPair): Promise<BumpOutcome> {
     const attempted = { operation: 'Write', resource: `transactional id '${this.#role}'` }
     try {
       const reply = this.#cluster.connection.request(
@@ -263,7 +263,7 @@ export class MintLock {
       this.#queue.waiting[0]?.prepare()
       const response = await reply
       const disposition = dispositionOf('InitProducerId', response.errorCode)
-      if (disposition === 'ok') return { kind: 'minted', pair: pairOf(response) }
+      if (disposition === 'ok') return { kind: 'bumped', pair: pairOf(response) }
       if (disposition === 'retry-now') return { kind: 'repeat-lookup' }
       const refusal = refusalError('InitProducerId', response.errorCode, attempted)
       if (disposition === 'permanent') throw refusal
@@ -291,7 +291,7 @@ export class MintLock {
  *
  * @throws Unanswered when the deadline passes first.
  */
-export async function mintExpecting(
+export async function bumpExpecting(
   coordinators: Coordinators,
   role: string,
   expected: ProducerPair,

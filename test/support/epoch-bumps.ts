@@ -8,7 +8,7 @@ import { WireConnection, WireWriter } from './wire.js'
 /** The last epoch that a mint hands out under a producer id; the next one is epoch 0 of another id. */
 export const lastEpoch = 32_766
 
-export interface MintedPair {
+export interface BumpedPair {
   readonly producerId: bigint
   readonly producerEpoch: number
 }
@@ -16,7 +16,7 @@ export interface MintedPair {
 const inFlight = 200
 
 /** Mints once, at the coordinator. */
-export async function mintOnce(coordinator: WireConnection, transactionalId: string): Promise<MintedPair> {
+export async function bumpOnce(coordinator: WireConnection, transactionalId: string): Promise<BumpedPair> {
   const body = new WireWriter().compactString(transactionalId).int32(60_000).int64(-1n).int16(-1).tags().toBuffer()
   for (;;) {
     const response = await coordinator.request('InitProducerId', 4, body)
@@ -29,15 +29,15 @@ export async function mintOnce(coordinator: WireConnection, transactionalId: str
 }
 
 /** Mints at `address` until the newest pair has the epoch `until`, and answers that pair. */
-export async function mintUntil(address: string, transactionalId: string, until: number): Promise<MintedPair> {
+export async function bumpUntil(address: string, transactionalId: string, until: number): Promise<BumpedPair> {
   const connection = await WireConnection.open(address)
   try {
-    let newest = await mintOnce(connection, transactionalId)
+    let newest = await bumpOnce(connection, transactionalId)
     while (newest.producerEpoch !== until) {
       if (newest.producerEpoch > until) throw new Error(`epoch ${newest.producerEpoch} is above ${until} already`)
       const count = Math.min(inFlight, until - newest.producerEpoch)
-      const minted = await Promise.all(Array.from({ length: count }, () => mintOnce(connection, transactionalId)))
-      newest = minted.reduce((one, other) => (other.producerEpoch > one.producerEpoch ? other : one))
+      const bumped = await Promise.all(Array.from({ length: count }, () => bumpOnce(connection, transactionalId)))
+      newest = bumped.reduce((one, other) => (other.producerEpoch > one.producerEpoch ? other : one))
     }
     return newest
   } finally {

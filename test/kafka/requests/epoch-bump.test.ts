@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import type { TransactionDescription } from '../../../src/kafka/requests/api-table.js'
+import { bumpExpecting, LookupFailure } from '../../../src/kafka/requests/epoch-bump.js'
 import { Unanswered } from '../../../src/kafka/requests/failures.js'
-import { LookupFailure, mintExpecting } from '../../../src/kafka/requests/mint.js'
 import { lost, unreachable } from '../../support/scripted-connection.js'
 import { node, otherNode, pair, requestTimeoutMs, role, watched, world } from './support.js'
 
@@ -28,12 +28,12 @@ function description(values: Partial<TransactionDescription> = {}): { transactio
 
 describe('a plain mint', () => {
   test('is sent once and synchronously, with producer id and epoch -1, only if the channel is idle', async () => {
-    const { connection, minting } = world()
+    const { connection, epochBumps } = world()
     connection.next('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })
-    const lock = await minting.takeLock(role, 'challenge', deadline)
-    const minted = lock.mint(30_000, 5_000)
+    const lock = await epochBumps.takeLock(role, 'challenge', deadline)
+    const bumped = lock.bump(30_000, 5_000)
     expect(connection.of('InitProducerId')).toHaveLength(1)
-    expect(await minted).toEqual({ kind: 'minted', pair: { producerId: 7n, producerEpoch: 4 } })
+    expect(await bumped).toEqual({ kind: 'bumped', pair: { producerId: 7n, producerEpoch: 4 } })
     expect(connection.of('InitProducerId')[0]).toMatchObject({
       node,
       channel: 'mint',
@@ -49,21 +49,21 @@ describe('a plain mint', () => {
     ['14', { errorCode: 14, producerId: -1n, producerEpoch: -1 }, { kind: 'failed', unknown: false }],
     ['16', { errorCode: 16, producerId: -1n, producerEpoch: -1 }, { kind: 'failed', unknown: false }],
   ] as const)('is never repeated after %s', async (_name, step, outcome) => {
-    const { connection, minting, runtime } = world()
+    const { connection, epochBumps, runtime } = world()
     connection.next('InitProducerId', step)
-    const lock = await minting.takeLock(role, 'challenge', deadline)
-    const minted = watched(lock.mint(30_000, 5_000))
+    const lock = await epochBumps.takeLock(role, 'challenge', deadline)
+    const bumped = watched(lock.bump(30_000, 5_000))
     await runtime.advance(10_000)
-    expect(minted.now().value).toMatchObject(outcome)
+    expect(bumped.now().value).toMatchObject(outcome)
     expect(connection.of('InitProducerId')).toHaveLength(1)
   })
 
   test('is not sent while the channel has a request in flight', async () => {
-    const { connection, minting, runtime } = world()
+    const { connection, epochBumps, runtime } = world()
     connection.next('DescribeTransactions', 'silent')
-    const lock = await minting.takeLock(role, 'challenge', deadline)
+    const lock = await epochBumps.takeLock(role, 'challenge', deadline)
     const described = watched(lock.describeTransaction(deadline))
-    expect(await lock.mint(30_000, 5_000)).toMatchObject({ kind: 'failed', unknown: false })
+    expect(await lock.bump(30_000, 5_000)).toMatchObject({ kind: 'failed', unknown: false })
     expect(connection.of('InitProducerId')).toEqual([])
     await runtime.advance(requestTimeoutMs)
     expect(described.now().error).toBeInstanceOf(LookupFailure)
@@ -73,18 +73,18 @@ describe('a plain mint', () => {
     [53, 'UNAUTHORIZED'],
     [50, 'CONFIG'],
   ])('turns error %d into %s', async (errorCode, code) => {
-    const { connection, minting } = world()
+    const { connection, epochBumps } = world()
     connection.next('InitProducerId', { errorCode, producerId: -1n, producerEpoch: -1 })
-    const lock = await minting.takeLock(role, 'challenge', deadline)
-    await expect(lock.mint(30_000, 5_000)).rejects.toMatchObject({ code })
+    const lock = await epochBumps.takeLock(role, 'challenge', deadline)
+    await expect(lock.bump(30_000, 5_000)).rejects.toMatchObject({ code })
   })
 
   test('names the request and the error of a refusal that may pass', async () => {
-    const { connection, minting } = world()
+    const { connection, epochBumps } = world()
     connection.next('InitProducerId', { errorCode: 14, producerId: -1n, producerEpoch: -1 })
-    const lock = await minting.takeLock(role, 'challenge', deadline)
+    const lock = await epochBumps.takeLock(role, 'challenge', deadline)
     const message = expect.stringMatching(/InitProducerId.*COORDINATOR_LOAD_IN_PROGRESS/)
-    expect(await lock.mint(30_000, 5_000)).toMatchObject({ cause: { message } })
+    expect(await lock.bump(30_000, 5_000)).toMatchObject({ cause: { message } })
   })
 })
 
@@ -93,9 +93,9 @@ describe('a mint as a compare-and-swap', () => {
     const { connection, coordinators, runtime } = world()
     connection.next('InitProducerId', lost, { errorCode: 51, producerId: -1n, producerEpoch: -1 })
     connection.next('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })
-    const minted = watched(mintExpecting(coordinators, role, pair, 30_000, deadline))
+    const bumped = watched(bumpExpecting(coordinators, role, pair, 30_000, deadline))
     await runtime.advance(200)
-    expect(minted.now().value).toEqual({ producerId: 7n, producerEpoch: 4 })
+    expect(bumped.now().value).toEqual({ producerId: 7n, producerEpoch: 4 })
     expect(connection.of('InitProducerId').map(({ request }) => request.producerEpoch)).toEqual([3, 3, 3])
     expect(connection.of('InitProducerId').every(({ channel }) => channel === 'mint')).toBe(true)
   })
@@ -103,29 +103,29 @@ describe('a mint as a compare-and-swap', () => {
   test.each([47, 49, 90])('returns no pair on error %d: another producer bumped the epoch', async (errorCode) => {
     const { connection, coordinators } = world()
     connection.next('InitProducerId', { errorCode, producerId: -1n, producerEpoch: -1 })
-    expect(await mintExpecting(coordinators, role, pair, 30_000, deadline)).toBeUndefined()
+    expect(await bumpExpecting(coordinators, role, pair, 30_000, deadline)).toBeUndefined()
   })
 
   test('rejects with Unanswered if no response comes by the deadline', async () => {
     const { connection, coordinators, runtime } = world()
     connection.always('InitProducerId', 'silent')
-    const minted = watched(
-      mintExpecting(coordinators, role, pair, 30_000, { expiresAt: runtime.monotonicNow() + 1_500 }),
+    const bumped = watched(
+      bumpExpecting(coordinators, role, pair, 30_000, { expiresAt: runtime.monotonicNow() + 1_500 }),
     )
     await runtime.advance(2_000)
-    expect(minted.now().error).toBeInstanceOf(Unanswered)
+    expect(bumped.now().error).toBeInstanceOf(Unanswered)
   })
 })
 
 describe('a lookup', () => {
   test('returns the transaction state, with the times of the request and the response', async () => {
-    const { connection, minting, runtime } = world()
+    const { connection, epochBumps, runtime } = world()
     connection.next('DescribeTransactions', async () => {
       runtime.leap(4)
       return description()
     })
     const sentAt = runtime.monotonicNow()
-    expect(await minting.describeTransaction(role, deadline)).toEqual({
+    expect(await epochBumps.describeTransaction(role, deadline)).toEqual({
       found: true,
       state: 'CompleteCommit',
       ...pair,
@@ -137,34 +137,34 @@ describe('a lookup', () => {
   })
 
   test('of an id that the coordinator does not know finds nothing, and is no error', async () => {
-    const { connection, minting, coordinators } = world()
+    const { connection, epochBumps, coordinators } = world()
     connection.next('DescribeTransactions', description({ errorCode: 105, producerId: -1n, producerEpoch: -1 }))
-    expect(await minting.describeTransaction(role, deadline)).toMatchObject({ found: false })
+    expect(await epochBumps.describeTransaction(role, deadline)).toMatchObject({ found: false })
     expect(coordinators.lastErrorAt({ keyType: 'transaction', key: role })).toBeUndefined()
   })
 
   test.each([14, 15, 16])('is retried at the new coordinator after error %d', async (errorCode) => {
-    const { connection, minting, runtime } = world()
+    const { connection, epochBumps, runtime } = world()
     connection.next('FindCoordinator', { errorCode: 0, errorMessage: null, node })
     connection.next('FindCoordinator', { errorCode: 0, errorMessage: null, node: otherNode })
     connection.next('DescribeTransactions', description({ errorCode }), description())
-    const described = watched(minting.describeTransaction(role, deadline))
+    const described = watched(epochBumps.describeTransaction(role, deadline))
     await runtime.advance(100)
     expect(described.now().value).toMatchObject({ found: true })
     expect(connection.of('DescribeTransactions').map((seen) => seen.node)).toEqual([node, otherNode])
   })
 
   test('fails with UNAUTHORIZED on error 53, and releases its turn', async () => {
-    const { connection, minting } = world()
+    const { connection, epochBumps } = world()
     connection.next('DescribeTransactions', description({ errorCode: 53 }), description())
-    await expect(minting.describeTransaction(role, deadline)).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
-    expect(await minting.describeTransaction(role, deadline)).toMatchObject({ found: true })
+    await expect(epochBumps.describeTransaction(role, deadline)).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
+    expect(await epochBumps.describeTransaction(role, deadline)).toMatchObject({ found: true })
   })
 
   test('fails at the deadline if no response comes', async () => {
-    const { connection, minting, runtime } = world()
+    const { connection, epochBumps, runtime } = world()
     connection.always('DescribeTransactions', 'silent')
-    const described = watched(minting.describeTransaction(role, { expiresAt: runtime.monotonicNow() + 2_500 }))
+    const described = watched(epochBumps.describeTransaction(role, { expiresAt: runtime.monotonicNow() + 2_500 }))
     await runtime.advance(3_000)
     expect(described.now().error).toBeInstanceOf(LookupFailure)
     expect(runtime.pendingTimers).toBe(0)
@@ -173,11 +173,11 @@ describe('a lookup', () => {
 
 describe('turns on the mint channel', () => {
   test('are taken one at a time, seals before challenges, each kind in order', async () => {
-    const { minting, runtime } = world()
-    const first = await minting.takeLock(role, 'challenge', deadline)
+    const { epochBumps, runtime } = world()
+    const first = await epochBumps.takeLock(role, 'challenge', deadline)
     const order: string[] = []
     const wait = (name: string, priority: 'seal' | 'challenge'): void => {
-      void minting.takeLock(role, priority, deadline).then((lock) => {
+      void epochBumps.takeLock(role, priority, deadline).then((lock) => {
         order.push(name)
         lock.release()
         lock.release()
@@ -197,16 +197,16 @@ describe('turns on the mint channel', () => {
   })
 
   test('run only the next waiter’s prepare callback, when the current holder mints', async () => {
-    const { connection, minting, runtime } = world()
+    const { connection, epochBumps, runtime } = world()
     connection.always('InitProducerId', { errorCode: 0, ...pair })
     const prepared: string[] = []
-    const wait = (name: string) => watched(minting.takeLock(role, 'challenge', deadline, () => prepared.push(name)))
-    const first = await minting.takeLock(role, 'challenge', deadline, () => prepared.push('nobody is in front'))
+    const wait = (name: string) => watched(epochBumps.takeLock(role, 'challenge', deadline, () => prepared.push(name)))
+    const first = await epochBumps.takeLock(role, 'challenge', deadline, () => prepared.push('nobody is in front'))
     const second = wait('second')
     wait('third')
     await runtime.advance(1)
     expect(prepared).toEqual([])
-    await first.mint(30_000, deadline.expiresAt)
+    await first.bump(30_000, deadline.expiresAt)
     expect(prepared).toEqual(['second'])
     first.release()
     await runtime.advance(1)
@@ -215,10 +215,10 @@ describe('turns on the mint channel', () => {
   })
 
   test('time out at the deadline, and the next waiter is served', async () => {
-    const { minting, runtime } = world()
-    const first = await minting.takeLock(role, 'challenge', deadline)
-    const late = watched(minting.takeLock(role, 'challenge', { expiresAt: runtime.monotonicNow() + 100 }))
-    const next = watched(minting.takeLock(role, 'challenge', deadline))
+    const { epochBumps, runtime } = world()
+    const first = await epochBumps.takeLock(role, 'challenge', deadline)
+    const late = watched(epochBumps.takeLock(role, 'challenge', { expiresAt: runtime.monotonicNow() + 100 }))
+    const next = watched(epochBumps.takeLock(role, 'challenge', deadline))
     await runtime.advance(200)
     expect(late.now().error).toBeInstanceOf(LookupFailure)
     first.release()
@@ -227,14 +227,14 @@ describe('turns on the mint channel', () => {
   })
 
   test('reject a waiter whose signal aborts before or during the wait', async () => {
-    const { minting, runtime } = world()
-    await minting.takeLock(role, 'challenge', deadline)
+    const { epochBumps, runtime } = world()
+    await epochBumps.takeLock(role, 'challenge', deadline)
     const abort = new AbortController()
     const reason = new Error('enough')
-    const waiting = watched(minting.takeLock(role, 'challenge', { ...deadline, signal: abort.signal }))
+    const waiting = watched(epochBumps.takeLock(role, 'challenge', { ...deadline, signal: abort.signal }))
     await runtime.advance(1)
     abort.abort(reason)
-    const later = watched(minting.takeLock(role, 'challenge', { ...deadline, signal: abort.signal }))
+    const later = watched(epochBumps.takeLock(role, 'challenge', { ...deadline, signal: abort.signal }))
     await runtime.advance(1)
     expect(waiting.now().error).toBe(reason)
     expect(later.now().error).toBe(reason)
@@ -242,23 +242,23 @@ describe('turns on the mint channel', () => {
   })
 
   test('of different brokers do not wait for each other', async () => {
-    const { connection, minting } = world()
+    const { connection, epochBumps } = world()
     connection.always('FindCoordinator', ({ request }) => ({
       errorCode: 0,
       errorMessage: null,
       node: request.key === role ? node : otherNode,
     }))
-    await minting.takeLock(role, 'challenge', deadline)
-    await minting.takeLock('another', 'challenge', deadline)
+    await epochBumps.takeLock(role, 'challenge', deadline)
+    await epochBumps.takeLock('another', 'challenge', deadline)
   })
 })
 
 test('a turn is passed on once, also if it is released twice just as the next waiter gives up', async () => {
-  const { minting, runtime } = world()
-  const first = await minting.takeLock(role, 'challenge', deadline)
+  const { epochBumps, runtime } = world()
+  const first = await epochBumps.takeLock(role, 'challenge', deadline)
   const abort = new AbortController()
   const waiters = [{ ...deadline, signal: abort.signal }, deadline, deadline].map((one) =>
-    watched(minting.takeLock(role, 'challenge', one)),
+    watched(epochBumps.takeLock(role, 'challenge', one)),
   )
   await runtime.advance(1)
   abort.abort()
@@ -269,8 +269,8 @@ test('a turn is passed on once, also if it is released twice just as the next wa
 })
 
 test('the fastest lookup of a broker is remembered until it fails', async () => {
-  const { connection, minting, runtime } = world()
-  const lock = await minting.takeLock(role, 'challenge', deadline)
+  const { connection, epochBumps, runtime } = world()
+  const lock = await epochBumps.takeLock(role, 'challenge', deadline)
   for (const ms of [30, 10, 20]) {
     connection.next('DescribeTransactions', () => sleep(runtime, ms).then(() => description()))
     await runtime.settle(lock.describeTransaction(deadline))
