@@ -31,8 +31,9 @@ export function authorityOf(
   const above = lookup.producerId === token.producerId ? lookup.producerEpoch - token.producerEpoch : undefined
 
   if (lease?.kind === 'lease' && lease.token.equals(token)) {
-    const { pair, risesPerCommit } = referenceOf(lease, transactionVersion)
-    const aboveLease = lookup.producerId === pair.producerId ? lookup.producerEpoch - pair.producerEpoch : undefined
+    const { idAndEpoch, risesPerCommit } = referenceOf(lease, transactionVersion)
+    const aboveLease =
+      lookup.producerId === idAndEpoch.producerId ? lookup.producerEpoch - idAndEpoch.producerEpoch : undefined
     if (aboveLease === 0) return 'current'
     if (risesPerCommit) return aboveLease === 1 && isOwnCommit(lookup.state) ? 'current' : 'unknown'
     // A lease that came after the lookup was sent may be of a mint that the lookup did not see.

@@ -5,7 +5,7 @@
  * A lookup is the answer to a DescribeTransactions of the role, sent after the log was read. It prevents needless
  * take-overs; safety does not rest on it (I1, newest epoch).
  */
-import { expiryOf, type HeaderPair, type LeaseEntry } from './lease-entry.js'
+import { expiryOf, type LeaseEntry, type ProducerIdAndEpoch } from './lease-entry.js'
 import type { LeasePolicy } from './policy.js'
 import type { Receipt } from './receipt.js'
 import type { RoleState } from './role-state.js'
@@ -67,11 +67,11 @@ export function judgeLookup(
     // and has not committed yet.
     return lookup.state === 'CompleteCommit' || lookup.state === 'CompleteAbort' ? 'bump' : 'stranger'
   }
-  const { pair, risesPerCommit } = referenceOf(lease, context.transactionVersion)
-  if (lookup.producerId !== pair.producerId) return 'stranger'
-  const above = lookup.producerEpoch - pair.producerEpoch
+  const { idAndEpoch, risesPerCommit } = referenceOf(lease, context.transactionVersion)
+  if (lookup.producerId !== idAndEpoch.producerId) return 'stranger'
+  const above = lookup.producerEpoch - idAndEpoch.producerEpoch
   if (above === 0) return 'bump'
-  if (isTimeoutAbort(lookup, pair)) return 'bump'
+  if (isTimeoutAbort(lookup, idAndEpoch)) return 'bump'
   // The timeout abort of a transaction after a commit that had raised the epoch.
   if (risesPerCommit && above === 2 && lookup.state === 'CompleteAbort') return 'bump'
   return risesPerCommit && above === 1 && isOwnCommit(lookup.state) ? 'bump' : 'stranger'
@@ -116,23 +116,23 @@ export function isFresh(
 export function referenceOf(
   lease: LeaseEntry,
   transactionVersion: number,
-): { readonly pair: HeaderPair; readonly risesPerCommit: boolean } {
+): { readonly idAndEpoch: ProducerIdAndEpoch; readonly risesPerCommit: boolean } {
   const risesPerCommit = lease.incarnation === undefined && transactionVersion >= 2
   return lease.kind === 'lease' && !risesPerCommit
-    ? { pair: lease.token, risesPerCommit }
-    : { pair: lease.header, risesPerCommit }
+    ? { idAndEpoch: lease.token, risesPerCommit }
+    : { idAndEpoch: lease.header, risesPerCommit }
 }
 
 /**
  * Whether the last transaction under `pair` may have been aborted by timeout, which raises the epoch once. It is no
  * proof: a challenger's first step looks the same, and so does another client that minted and then aborted.
  */
-export function isTimeoutAbort(lookup: Lookup, pair: HeaderPair): boolean {
+export function isTimeoutAbort(lookup: Lookup, idAndEpoch: ProducerIdAndEpoch): boolean {
   return (
     lookup.found &&
     lookup.state === 'CompleteAbort' &&
-    lookup.producerId === pair.producerId &&
-    lookup.producerEpoch === pair.producerEpoch + 1
+    lookup.producerId === idAndEpoch.producerId &&
+    lookup.producerEpoch === idAndEpoch.producerEpoch + 1
   )
 }
 
@@ -142,12 +142,12 @@ export function isTimeoutAbort(lookup: Lookup, pair: HeaderPair): boolean {
  * shows that it belongs to this library, which never uses that version. `lease` is what the lease key held at the
  * lookup.
  */
-export function needsSecondBump(lease: LeaseEntry | undefined, lookup: Lookup, bumped: HeaderPair): boolean {
+export function needsSecondBump(lease: LeaseEntry | undefined, lookup: Lookup, bumped: ProducerIdAndEpoch): boolean {
   // The coordinator begins a new producer id for a role that it does not know.
   if (!lookup.found) return bumped.producerEpoch !== 0
   if (lease === undefined || lease.kind === 'unreadable' || lease.incarnation === undefined) return true
-  const { pair } = referenceOf(lease, 0)
-  return bumped.producerId !== pair.producerId || bumped.producerEpoch !== pair.producerEpoch + 1
+  const { idAndEpoch } = referenceOf(lease, 0)
+  return bumped.producerId !== idAndEpoch.producerId || bumped.producerEpoch !== idAndEpoch.producerEpoch + 1
 }
 
 /**

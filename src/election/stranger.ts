@@ -5,7 +5,7 @@
  * The stranger gets time to write its first lease. The wait is limited, so that a process which keeps minting without
  * a lease does not block the role. Only for lookups that `judgeLookup` calls `stranger`.
  */
-import type { HeaderPair } from './lease-entry.js'
+import type { ProducerIdAndEpoch } from './lease-entry.js'
 import type { Lookup } from './lookup.js'
 
 /** What a challenger remembers of the lookups that showed a stranger. Forget it when a lookup shows none. */
@@ -13,7 +13,7 @@ export interface StrangerMemory {
   /** Monotonic ms of the first answer that showed any stranger. */
   readonly since: number
   /** -1 and -1 when the coordinator did not know the id. */
-  readonly pair: HeaderPair
+  readonly idAndEpoch: ProducerIdAndEpoch
   /** Monotonic ms of the first of the consecutive answers that showed this pair. */
   readonly stoodSince: number
   /** Whether the latest lookup came at least one second after that; it counts once the log was read again. */
@@ -52,7 +52,7 @@ export function judgeStranger(
   },
 ): StrangerJudgement {
   const { now, lastErrorAt } = context
-  const pair: HeaderPair = lookup.found
+  const idAndEpoch: ProducerIdAndEpoch = lookup.found
     ? { producerId: lookup.producerId, producerEpoch: lookup.producerEpoch }
     : { producerId: -1n, producerEpoch: -1 }
   const since = memory?.since ?? lookup.respondedAt
@@ -61,11 +61,11 @@ export function judgeStranger(
 
   const unbroken =
     memory !== undefined &&
-    memory.pair.producerId === pair.producerId &&
-    memory.pair.producerEpoch === pair.producerEpoch &&
+    memory.idAndEpoch.producerId === idAndEpoch.producerId &&
+    memory.idAndEpoch.producerEpoch === idAndEpoch.producerEpoch &&
     (lastErrorAt === undefined || lastErrorAt < memory.stoodSince)
   if (!unbroken) {
-    const fresh: StrangerMemory = { since, pair, stoodSince: lookup.respondedAt, stoodLongEnough: false }
+    const fresh: StrangerMemory = { since, idAndEpoch, stoodSince: lookup.respondedAt, stoodLongEnough: false }
     return { verdict, until: Math.min(lookup.respondedAt + standMs, giveUpAt), memory: fresh }
   }
   if (memory.stoodLongEnough) return { verdict: 'bump', until: now, memory }

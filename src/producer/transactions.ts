@@ -305,7 +305,7 @@ function lostMarkersOf({ cluster, settings, memory, diagnostics }: ClientService
   const state = stateTopicPrefix(settings.topic)
   return new LostMarkers({
     cluster,
-    pair: epoch.pair,
+    idAndEpoch: epoch.idAndEpoch,
     lastCommits: entryOf(memory.lastCommits, role, () => new Map()),
     covers: (topic, isGuarded) => topic === notes || (isGuarded && topic === fleet) || topic.startsWith(state),
     found: ({ topic, partition }, offset) => {

@@ -9,7 +9,7 @@
 import type { Incarnation } from '../format/headers.js'
 import type { MemberId, Role } from '../format/names.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
-import type { ProducerPair } from '../kafka/requests/epoch-bump.js'
+import type { ProducerIdAndEpoch } from '../kafka/requests/epoch-bump.js'
 import { type PartitionRecords, producerEpoch, Transaction } from '../kafka/requests/transaction.js'
 import type { Services } from '../services/services.js'
 import type { CoordinationLog } from '../topics/coordination-log.js'
@@ -28,7 +28,7 @@ export async function vacate(
   { runtime, settings, cluster }: Services,
   log: CoordinationLog,
   role: Role,
-  pair: ProducerPair,
+  idAndEpoch: ProducerIdAndEpoch,
   { incarnation, member }: Leaving,
   deadline: Deadline,
   more: readonly PartitionRecords[] = [],
@@ -37,7 +37,7 @@ export async function vacate(
     leaseTombstone(role, incarnation, runtime),
     ...(member === undefined ? [] : [registrationTombstone(role, member, runtime)]),
   ]
-  const transaction = new Transaction(cluster, producerEpoch(role, pair))
+  const transaction = new Transaction(cluster, producerEpoch(role, idAndEpoch))
   await transaction.send([{ topic: settings.topic, partition: log.partitionOf(role), records }, ...more], deadline)
   await transaction.end(true, deadline)
 }

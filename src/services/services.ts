@@ -178,7 +178,7 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
       keeps: (role) => memory.incarnations.has(role),
       forgotten: (role) => {
         coordinators.forgetAllOf(transactionKey(role))
-        epochBumps.unusedPairs.delete(role)
+        epochBumps.unusedEpochs.delete(role)
       },
     })
   }

@@ -34,7 +34,7 @@ export type { KafkaRequest, ServingCluster, StoredBatch, StoredRecord } from './
 export type { ClusterTimings, GivenTimings } from './memory/timings.js'
 export type {
   EnlistedPartition,
-  Pair as ProducerIdAndEpoch,
+  ProducerIdAndEpoch,
   TransactionalState,
   TransactionState,
 } from './memory/transactional-id.js'

@@ -11,7 +11,7 @@ import { fleetTopic } from '../format/fleet/topic.js'
 import { parseRole } from '../format/names.js'
 import { notesTopic } from '../format/notes/topic.js'
 import { type Deadline, isPast, pause } from '../kafka/requests/deadline.js'
-import type { ProducerPair } from '../kafka/requests/epoch-bump.js'
+import type { ProducerIdAndEpoch } from '../kafka/requests/epoch-bump.js'
 import { dispositionOf, isOutOfSequence, kafkaErrorName } from '../kafka/requests/error-table.js'
 import { isOperatingFailure, OperatingFailure } from '../kafka/requests/failures.js'
 import { isTopicName } from '../options/settings.js'
@@ -131,9 +131,9 @@ async function stageProofs(
   const verdicts = new Map<ProofCode, Verdict>()
   const all = Object.keys(claims) as ProofCode[]
   await attempt(all, async () => {
-    const { pair } = await role.must(role.bump())
+    const { idAndEpoch } = await role.must(role.bump())
     const needTopic = all.filter((code) => code !== 'conditional-mint')
-    await attempt(needTopic, () => stageTakeover(pair))
+    await attempt(needTopic, () => stageTakeover(idAndEpoch))
     await judge('conditional-mint', () => conditionalBump())
   })
   return all.map((code) => ({
@@ -142,7 +142,7 @@ async function stageProofs(
     ...(verdicts.get(code) ?? { verdict: 'untried', found: 'the test ended before this step' }),
   }))
 
-  async function stageTakeover(old: ProducerPair): Promise<void> {
+  async function stageTakeover(old: ProducerIdAndEpoch): Promise<void> {
     await topic.open(deadline)
     // A broker that refuses or hides everything must not pass.
     await role.must(role.addPartition(old))
@@ -155,7 +155,7 @@ async function stageProofs(
     const { offset: open } = await role.must(role.produce(old, 1, 'open'))
     await judge('aborted-unseen', async () => leak(await readPast(first, first), 'while it was open'))
 
-    const { pair: successor } = await role.must(role.bump())
+    const { idAndEpoch: successor } = await role.must(role.bump())
     // Until the successor writes, only the abort marker can have told the partition of the new epoch.
     await judge('fenced-produce', async () => {
       const verdict = await staleProduce(old)
@@ -181,7 +181,7 @@ async function stageProofs(
     })
   }
 
-  async function staleProduce(old: ProducerPair): Promise<Verdict> {
+  async function staleProduce(old: ProducerIdAndEpoch): Promise<Verdict> {
     const reply = await role.produce(old, 2, 'stale')
     // A broker that ignores the epoch may still begin the sequence anew at the abort marker.
     return fenced(isOutOfSequence(reply.errorCode) ? await role.produce(old, 0, 'stale') : reply)
@@ -196,19 +196,19 @@ async function stageProofs(
 
   /** No transaction is open here: over an open one the broker does not compare the pair (I3, own token). */
   async function conditionalBump(): Promise<Verdict> {
-    const bump = async (expected: ProducerPair): Promise<ProducerPair | undefined> => {
+    const bump = async (expected: ProducerIdAndEpoch): Promise<ProducerIdAndEpoch | undefined> => {
       const reply = await role.bump(expected)
       if (dispositionOf(reply.api, reply.errorCode) === 'fenced') return undefined
       if (reply.errorCode !== 0) throw role.refusal(reply)
-      return reply.pair
+      return reply.idAndEpoch
     }
-    const { pair: own } = await role.must(role.bump())
+    const { idAndEpoch: own } = await role.must(role.bump())
     const sealed = await bump(own)
     if (sealed === undefined) return failed('the current epoch was refused')
     if (isSame(sealed, own)) return failed('the epoch did not rise')
     const repeated = await bump(own)
     if (repeated !== undefined && !isSame(repeated, sealed)) return failed('a retry raised the epoch again')
-    const { pair: rival } = await role.must(role.bump())
+    const { idAndEpoch: rival } = await role.must(role.bump())
     if ((await bump(sealed)) !== undefined) return failed('the old epoch was accepted after another producer bumped it')
     if ((await bump(rival)) === undefined) return failed('a refused epoch bump fenced the leader')
     return passed('the current epoch was raised once, and an old one was refused')
@@ -291,6 +291,6 @@ function failed(found: string): Verdict {
   return { verdict: 'failed', found }
 }
 
-function isSame(a: ProducerPair, b: ProducerPair): boolean {
+function isSame(a: ProducerIdAndEpoch, b: ProducerIdAndEpoch): boolean {
   return a.producerId === b.producerId && a.producerEpoch === b.producerEpoch
 }

@@ -10,7 +10,7 @@ import { atLeader, checkCode, fetchAt, readingOf, type TopicPartition } from '..
 import type { Cluster } from '../kafka/requests/cluster.js'
 import { transactionKey } from '../kafka/requests/coordinator.js'
 import type { Deadline } from '../kafka/requests/deadline.js'
-import type { ProducerPair } from '../kafka/requests/epoch-bump.js'
+import type { ProducerIdAndEpoch } from '../kafka/requests/epoch-bump.js'
 import { type Attempted, dispositionOf, isTopicForbidden, refusalError } from '../kafka/requests/error-table.js'
 import { OperatingFailure } from '../kafka/requests/failures.js'
 import type { FetchedBatch } from '../kafka/requests/record-types.js'
@@ -34,7 +34,7 @@ export interface CommittedView {
 /** Short, so that the next run can outwait the transaction of a killed one within its default timeout. */
 export const scratchTransactionTimeoutMs = 15_000
 
-const noPair: ProducerPair = { producerId: -1n, producerEpoch: -1 }
+const noIdAndEpoch: ProducerIdAndEpoch = { producerId: -1n, producerEpoch: -1 }
 const fetchBytes = 128 * 1024
 
 export class ScratchRole {
@@ -57,30 +57,36 @@ export class ScratchRole {
   }
 
   /** Without `expected` it is a plain mint. */
-  async bump(expected: ProducerPair = noPair): Promise<Reply & { readonly pair: ProducerPair }> {
+  async bump(
+    expected: ProducerIdAndEpoch = noIdAndEpoch,
+  ): Promise<Reply & { readonly idAndEpoch: ProducerIdAndEpoch }> {
     const { producerId, producerEpoch, errorCode } = await this.#ask(this.#bumpRequest(expected), codeOf)
-    return { api: 'InitProducerId', errorCode, pair: { producerId, producerEpoch } }
+    return { api: 'InitProducerId', errorCode, idAndEpoch: { producerId, producerEpoch } }
   }
 
-  async addPartition(pair: ProducerPair): Promise<Reply> {
+  async addPartition(idAndEpoch: ProducerIdAndEpoch): Promise<Reply> {
     const topics = [{ topic: this.#place.topic, partitions: [this.#place.partition] }]
-    const request = { api: 'AddPartitionsToTxn', transactionalId: this.name, ...pair, topics } as const
+    const request = { api: 'AddPartitionsToTxn', transactionalId: this.name, ...idAndEpoch, topics } as const
     const codeOfPartition = (response: ApiResponse<'AddPartitionsToTxn'>): number =>
       response.topics[0]?.partitions[0]?.errorCode ?? -1
     this.mayHaveTransaction = true
     return { api: request.api, errorCode: codeOfPartition(await this.#ask(request, codeOfPartition)) }
   }
 
-  async commit(pair: ProducerPair): Promise<Reply> {
-    const request = { api: 'EndTxn', transactionalId: this.name, ...pair, committed: true } as const
+  async commit(idAndEpoch: ProducerIdAndEpoch): Promise<Reply> {
+    const request = { api: 'EndTxn', transactionalId: this.name, ...idAndEpoch, committed: true } as const
     return { api: request.api, errorCode: codeOf(await this.#ask(request, codeOf)) }
   }
 
-  produce(pair: ProducerPair, baseSequence: number, name: string): Promise<Reply & { readonly offset: bigint }> {
+  produce(
+    idAndEpoch: ProducerIdAndEpoch,
+    baseSequence: number,
+    name: string,
+  ): Promise<Reply & { readonly offset: bigint }> {
     const { topic, partition } = this.#place
     const key = new TextEncoder().encode(`${this.name} ${name}`)
     const records = [{ key, value: key, headers: [], timestamp: this.sentTime }]
-    const batch = { ...pair, baseSequence, transactional: true, records }
+    const batch = { ...idAndEpoch, baseSequence, transactional: true, records }
     const { connection, metadata, requestTimeoutMs: timeoutMs } = this.#cluster
     const topics = [{ topic, partitions: [{ partition, batch }] }]
     const request = { api: 'Produce', transactionalId: this.name, timeoutMs, topics } as const
@@ -140,7 +146,7 @@ export class ScratchRole {
   async abortTransaction(deadline: Deadline): Promise<void> {
     if (!this.mayHaveTransaction) return
     const key = transactionKey(this.name)
-    const request = this.#bumpRequest(noPair)
+    const request = this.#bumpRequest(noIdAndEpoch)
     const { errorCode } = await this.#cluster.coordinators.ask(key, 'work', request, codeOf, this.#writing(), deadline)
     if (errorCode !== 0) throw this.refusal({ api: request.api, errorCode })
   }
@@ -162,7 +168,7 @@ export class ScratchRole {
     )
   }
 
-  #bumpRequest(expected: ProducerPair): ApiRequest<'InitProducerId'> {
+  #bumpRequest(expected: ProducerIdAndEpoch): ApiRequest<'InitProducerId'> {
     const transactionTimeoutMs = scratchTransactionTimeoutMs
     return { api: 'InitProducerId', transactionalId: this.name, transactionTimeoutMs, ...expected }
   }

@@ -115,7 +115,7 @@ function expectToHold(lock: string, pids: readonly number[]): void {
   expect(holders()).toEqual(pids)
 }
 
-interface Pair {
+interface ProducerIdAndEpoch {
   readonly role: string
   readonly lock: string
   readonly leader: Child
@@ -138,7 +138,11 @@ describeWithKafka('the workers of mandate run', { nodes: 1, transactionVersion: 
   afterAll(() => client?.close())
 
   /** The test holds the role until both wait for it, so that the successor is ready from the command's first moment. */
-  async function startPair(work: string, wrap = (script: string) => script, before: string[] = []): Promise<Pair> {
+  async function startPair(
+    work: string,
+    wrap = (script: string) => script,
+    before: string[] = [],
+  ): Promise<ProducerIdAndEpoch> {
     const role = freshName('leftovers')
     const lock = join(folder, role)
     writeFileSync(lock, '', { mode: 0o644 })
@@ -187,7 +191,9 @@ describeWithKafka('the workers of mandate run', { nodes: 1, transactionVersion: 
       const as = (user: string) => (script: string) => `exec ${switcher} ${user} -s /bin/sh -c '${script}'`
 
       /** One worker ends at TERM, and one only at KILL. */
-      async function startWorkers(before?: string[]): Promise<Pair & { readonly workers: readonly number[] }> {
+      async function startWorkers(
+        before?: string[],
+      ): Promise<ProducerIdAndEpoch & { readonly workers: readonly number[] }> {
         const work = `${workerCommand('tidy', 'ends')} & ${workerCommand('stubborn', 'stays')}; true`
         const pair = await startPair(work, as('nobody'), before)
         const started = await Promise.all(['tidy', 'stubborn'].map((name) => nextOf(pair.leader, name, 'started')))

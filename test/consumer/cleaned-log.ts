@@ -5,7 +5,7 @@
  */
 import { expect } from 'vitest'
 import { PartitionLog } from '../../src/testing/memory/log.js'
-import { type HandMade, type Pair, untilIdle } from '../support/hand-made.js'
+import { type HandMade, type ProducerIdAndEpoch, untilIdle } from '../support/hand-made.js'
 import { type OwnView, producerIds } from './own-views.js'
 
 export const names: readonly number[] = [0, 1, 2, 3, 4, 5]
@@ -97,12 +97,12 @@ export class CleanedLog {
     rows: readonly { readonly key: Uint8Array; readonly value: Uint8Array | null }[],
     timestamp: bigint,
   ): Promise<void> {
-    const pair = pairOf(producer)
+    const idAndEpoch = idAndEpochOf(producer)
     const options = { partition: this.partition, baseSequence: producer.sequence, timestamp }
     producer.sequence += rows.length
-    const response = await untilIdle(() => this.#wire.produce(pair, this.topic, rows, options))
+    const response = await untilIdle(() => this.#wire.produce(idAndEpoch, this.topic, rows, options))
     const records = rows.map((row) => ({ ...row, headers: [], timestamp }))
-    const baseOffset = this.inMemory.append({ ...pair, ...options, transactional: true, records }, stamp)
+    const baseOffset = this.inMemory.append({ ...idAndEpoch, ...options, transactional: true, records }, stamp)
     expect(response).toEqual({ errorCode: 0, baseOffset })
   }
 
@@ -116,10 +116,10 @@ export class CleanedLog {
   }
 
   async #writeMarker(producer: Producer, control: 'commit' | 'abort'): Promise<void> {
-    const pair = pairOf(producer)
-    const write = () => this.#wire.writeMarker(pair, this.topic, control === 'commit', 0, this.partition)
+    const idAndEpoch = idAndEpochOf(producer)
+    const write = () => this.#wire.writeMarker(idAndEpoch, this.topic, control === 'commit', 0, this.partition)
     expect(await untilIdle(write)).toBe(0)
-    this.inMemory.appendMarker({ ...pair, control }, stamp)
+    this.inMemory.appendMarker({ ...idAndEpoch, control }, stamp)
   }
 
   /** If the producer has rows open, their marker is lost. */
@@ -139,6 +139,6 @@ function producerOf(producerId: bigint): Producer {
   return { producerId, producerEpoch: 0, sequence: 0, open: [] }
 }
 
-function pairOf({ producerId, producerEpoch }: Producer): Pair {
+function idAndEpochOf({ producerId, producerEpoch }: Producer): ProducerIdAndEpoch {
   return { producerId, producerEpoch }
 }

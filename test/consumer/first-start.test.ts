@@ -133,11 +133,11 @@ test('a position that cannot be decoded gives a warning', async () => {
   const topic = '__coordination_notes'
   const partition = keyPartition(Buffer.from(group.groupId), notesPartitions)
   const key = encodePositionKey({ group: group.groupId, topic: 'in', partition: 0 })
-  const pair = await clock.settle(cluster.mint('later'))
-  const identity = { transactionalId: 'later', ...pair }
+  const idAndEpoch = await clock.settle(cluster.mint('later'))
+  const identity = { transactionalId: 'later', ...idAndEpoch }
   await ask({ api: 'AddPartitionsToTxn', ...identity, topics: [{ topic, partitions: [partition] }] })
   const records = [{ key, value: Buffer.of(0, 9), headers: [], timestamp: 0n }]
-  cluster.append(topic, partition, { ...pair, baseSequence: 0, transactional: true, records })
+  cluster.append(topic, partition, { ...idAndEpoch, baseSequence: 0, transactional: true, records })
   await ask({ api: 'EndTxn', ...identity, committed: true })
   await clock.advance(50)
   const { warnings } = await term({ from: 'latest' })

@@ -21,7 +21,7 @@ import { CoordinationLog } from '../../src/topics/coordination-log.js'
 import { notesRules } from '../../src/topics/notes-view.js'
 import type { Tailer } from '../../src/topics/read/tailer.js'
 import { TableView } from '../../src/topics/table/table-view.js'
-import type { Pair } from '../support/hand-made.js'
+import type { ProducerIdAndEpoch } from '../support/hand-made.js'
 import { leaseKey, leaseRecord, registrationKey } from '../support/hand-writer.js'
 
 export const partitionCount = 16
@@ -36,7 +36,7 @@ export interface OwnView {
   /** A lookup waits while the name has a row without a marker. */
   readonly waitsForMarkers?: true
   key(partition: number, name: number): Uint8Array
-  value(serial: number, name: number, pair: Pair): Uint8Array | string | null
+  value(serial: number, name: number, idAndEpoch: ProducerIdAndEpoch): Uint8Array | string | null
   open(services: Services, tailer: Tailer): (partition: number) => Lookup
 }
 
@@ -70,7 +70,7 @@ export const ownViews: Readonly<Record<string, OwnView>> = {
   leases: {
     writerOf: ownerOf,
     key: (partition, name) => leaseKey(roleIn(partition, name)),
-    value: (serial, _, pair) => leaseRecord('r', pair, { member: `${serial}` }).value,
+    value: (serial, _, idAndEpoch) => leaseRecord('r', idAndEpoch, { member: `${serial}` }).value,
     open: ofRoles((log, partition, name) => {
       log.nameProducer(roleIn(partition, name), ownerOf(name))
       const lease = log.stateOf(roleIn(partition, name))?.lease

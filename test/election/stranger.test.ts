@@ -7,7 +7,7 @@ import { token } from './support.js'
 interface Step {
   /** When the lookup is sent; it is answered 2 ms later. */
   readonly at: number
-  readonly pair?: string
+  readonly idAndEpoch?: string
   readonly found?: boolean
   readonly lastErrorAt?: number
   readonly expected: readonly [verdict: 'bump' | 'wait', until: number]
@@ -19,7 +19,7 @@ const leaseMs = 30_000
 function run(steps: readonly Step[]): void {
   let memory: StrangerMemory | undefined
   for (const step of steps) {
-    const { producerId, producerEpoch } = token(step.pair ?? '100:7')
+    const { producerId, producerEpoch } = token(step.idAndEpoch ?? '100:7')
     const respondedAt = step.at + 2
     const lookup: Lookup = {
       state: 'Empty',
@@ -62,9 +62,9 @@ describe('judgeStranger', () => {
   it('starts again when the pair moved on', () => {
     run([
       { at: 10_000, expected: ['wait', 11_002] },
-      { at: 11_002, pair: '100:8', expected: ['wait', 12_004] },
-      { at: 12_004, pair: '100:8', expected: ['wait', 12_006] },
-      { at: 12_007, pair: '100:9', expected: ['wait', 13_009] },
+      { at: 11_002, idAndEpoch: '100:8', expected: ['wait', 12_004] },
+      { at: 12_004, idAndEpoch: '100:8', expected: ['wait', 12_006] },
+      { at: 12_007, idAndEpoch: '100:9', expected: ['wait', 13_009] },
     ])
   })
 
@@ -88,19 +88,19 @@ describe('judgeStranger', () => {
   it('mints anyway one lease length past the slot, against a port that mints for ever without a lease', () => {
     const lookups = Array.from({ length: 30 }, (_, index): Step => {
       const at = 10_000 + index * 1000
-      return { at, pair: `100:${10 + index}`, expected: ['wait', Math.min(at + 1002, 40_002)] }
+      return { at, idAndEpoch: `100:${10 + index}`, expected: ['wait', Math.min(at + 1002, 40_002)] }
     })
-    run([...lookups, { at: 40_000, pair: '100:90', expected: ['bump', 40_002] }])
+    run([...lookups, { at: 40_000, idAndEpoch: '100:90', expected: ['bump', 40_002] }])
   })
 
   it('gives that length from the first stranger when the slot is long past', () => {
     run([
-      { at: 500_000, pair: '100:1', expected: ['wait', 501_002] },
-      { at: 530_000, pair: '100:2', expected: ['bump', 530_002] },
+      { at: 500_000, idAndEpoch: '100:1', expected: ['wait', 501_002] },
+      { at: 530_000, idAndEpoch: '100:2', expected: ['bump', 530_002] },
     ])
     run([
-      { at: 500_000, pair: '100:1', expected: ['wait', 501_002] },
-      { at: 529_999, pair: '100:2', expected: ['wait', 530_002] },
+      { at: 500_000, idAndEpoch: '100:1', expected: ['wait', 501_002] },
+      { at: 529_999, idAndEpoch: '100:2', expected: ['wait', 530_002] },
     ])
   })
 
@@ -108,7 +108,7 @@ describe('judgeStranger', () => {
     run([
       { at: 10_000, found: false, expected: ['wait', 11_002] },
       { at: 11_002, found: false, expected: ['wait', 11_004] },
-      { at: 11_005, found: true, pair: '100:0', expected: ['wait', 12_007] },
+      { at: 11_005, found: true, idAndEpoch: '100:0', expected: ['wait', 12_007] },
     ])
   })
 })
@@ -116,6 +116,6 @@ describe('judgeStranger', () => {
 it('waits anew for a stranger with the same epoch of another producer id', () => {
   run([
     { at: 10_000, expected: ['wait', 11_002] },
-    { at: 11_002, pair: '200:7', expected: ['wait', 12_004] },
+    { at: 11_002, idAndEpoch: '200:7', expected: ['wait', 12_004] },
   ])
 })

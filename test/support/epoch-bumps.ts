@@ -8,7 +8,7 @@ import { WireConnection, WireWriter } from './wire.js'
 /** The last epoch that a mint hands out under a producer id; the next one is epoch 0 of another id. */
 export const lastEpoch = 32_766
 
-export interface BumpedPair {
+export interface BumpedEpoch {
   readonly producerId: bigint
   readonly producerEpoch: number
 }
@@ -16,7 +16,7 @@ export interface BumpedPair {
 const inFlight = 200
 
 /** Mints once, at the coordinator. */
-export async function bumpOnce(coordinator: WireConnection, transactionalId: string): Promise<BumpedPair> {
+export async function bumpOnce(coordinator: WireConnection, transactionalId: string): Promise<BumpedEpoch> {
   const body = new WireWriter().compactString(transactionalId).int32(60_000).int64(-1n).int16(-1).tags().toBuffer()
   for (;;) {
     const response = await coordinator.request('InitProducerId', 4, body)
@@ -29,7 +29,7 @@ export async function bumpOnce(coordinator: WireConnection, transactionalId: str
 }
 
 /** Mints at `address` until the newest pair has the epoch `until`, and answers that pair. */
-export async function bumpUntil(address: string, transactionalId: string, until: number): Promise<BumpedPair> {
+export async function bumpUntil(address: string, transactionalId: string, until: number): Promise<BumpedEpoch> {
   const connection = await WireConnection.open(address)
   try {
     let newest = await bumpOnce(connection, transactionalId)

@@ -9,7 +9,7 @@ import { encodeBatch } from '../../src/kafka/wire/bytes/record-batch.js'
 import { WireConnection, WireReader, WireWriter } from './wire.js'
 
 /** A producer id with its epoch; -1 and -1 where there is none. */
-export interface Pair {
+export interface ProducerIdAndEpoch {
   readonly producerId: bigint
   readonly producerEpoch: number
 }
@@ -20,10 +20,10 @@ export interface HandMadeRecord {
   readonly headers?: readonly (readonly [name: string, value: Uint8Array | null])[]
 }
 
-export const noPair: Pair = { producerId: -1n, producerEpoch: -1 }
+export const noIdAndEpoch: ProducerIdAndEpoch = { producerId: -1n, producerEpoch: -1 }
 
 /** `4242:7` as a pair. */
-export function pairOf(token: string): Pair {
+export function idAndEpochOf(token: string): ProducerIdAndEpoch {
   const [producerId = '', producerEpoch = ''] = token.split(':')
   return { producerId: BigInt(producerId), producerEpoch: Number(producerEpoch) }
 }
@@ -55,7 +55,10 @@ export class HandMade {
   }
 
   /** InitProducerId v4: plain, or with the pair that is expected to be current. */
-  async bump(expected: Pair = noPair, timeoutMs: number = 60_000): Promise<Pair & { readonly errorCode: number }> {
+  async bump(
+    expected: ProducerIdAndEpoch = noIdAndEpoch,
+    timeoutMs: number = 60_000,
+  ): Promise<ProducerIdAndEpoch & { readonly errorCode: number }> {
     const body = new WireWriter().compactString(this.#transactionalId).int32(timeoutMs)
     body.int64(expected.producerId).int16(expected.producerEpoch).tags()
     const response = await this.#connection.request('InitProducerId', 4, body.toBuffer())
@@ -64,8 +67,11 @@ export class HandMade {
   }
 
   /** AddPartitionsToTxn v3 of partition 0 of a topic. */
-  async addPartition(pair: Pair, topic: string, partition: number = 0): Promise<number> {
-    const body = new WireWriter().compactString(this.#transactionalId).int64(pair.producerId).int16(pair.producerEpoch)
+  async addPartition(idAndEpoch: ProducerIdAndEpoch, topic: string, partition: number = 0): Promise<number> {
+    const body = new WireWriter()
+      .compactString(this.#transactionalId)
+      .int64(idAndEpoch.producerId)
+      .int16(idAndEpoch.producerEpoch)
     body.compactArray([topic], (writer, name) =>
       writer
         .compactString(name)
@@ -90,7 +96,7 @@ export class HandMade {
 
   /** Produce v9 of one batch to a partition; without a pair it is written plainly. */
   async produce(
-    pair: Pair,
+    idAndEpoch: ProducerIdAndEpoch,
     topic: string,
     records: readonly HandMadeRecord[],
     options: {
@@ -101,7 +107,7 @@ export class HandMade {
       readonly timestamp?: bigint
     } = {},
   ): Promise<{ readonly errorCode: number; readonly baseOffset: bigint }> {
-    const isPlain = pair.producerId < 0n
+    const isPlain = idAndEpoch.producerId < 0n
     const {
       baseSequence = isPlain ? -1 : 0,
       partition = 0,
@@ -109,7 +115,7 @@ export class HandMade {
       timestamp = BigInt(Date.now()),
     } = options
     const batch = encodeBatch({
-      ...pair,
+      ...idAndEpoch,
       baseSequence,
       transactional,
       records: records.map(({ key, value, headers = [] }) => ({
@@ -157,29 +163,32 @@ export class HandMade {
 
   /** EndTxn. Version 5 and above answers the pair that is valid from then on, as clients of transaction version 2 use it. */
   async endTransaction(
-    pair: Pair,
+    idAndEpoch: ProducerIdAndEpoch,
     committed: boolean,
     version: 3 | 5 = 3,
-  ): Promise<Pair & { readonly errorCode: number }> {
-    const body = new WireWriter().compactString(this.#transactionalId).int64(pair.producerId).int16(pair.producerEpoch)
+  ): Promise<ProducerIdAndEpoch & { readonly errorCode: number }> {
+    const body = new WireWriter()
+      .compactString(this.#transactionalId)
+      .int64(idAndEpoch.producerId)
+      .int16(idAndEpoch.producerEpoch)
     const response = await this.#connection.request('EndTxn', version, body.boolean(committed).tags().toBuffer())
     response.int32()
     const errorCode = response.int16()
     return version === 3
-      ? { errorCode, ...noPair }
+      ? { errorCode, ...noIdAndEpoch }
       : { errorCode, producerId: response.int64(), producerEpoch: response.int16() }
   }
 
   /** WriteTxnMarkers v1, as only a coordinator sends it: a marker in a partition of the topic, whatever the coordinator knows. */
   async writeMarker(
-    pair: Pair,
+    idAndEpoch: ProducerIdAndEpoch,
     topic: string,
     committed: boolean,
     coordinatorEpoch: number = 0,
     partition: number = 0,
   ): Promise<number> {
     const body = new WireWriter().compactArray([topic], (writer, name) => {
-      writer.int64(pair.producerId).int16(pair.producerEpoch).boolean(committed)
+      writer.int64(idAndEpoch.producerId).int16(idAndEpoch.producerEpoch).boolean(committed)
       writer.compactArray([name], (inner) =>
         inner
           .compactString(name)
@@ -219,7 +228,7 @@ export async function untilIdle<T extends number | { readonly errorCode: number 
 }
 
 /** How many strings stand in front of the pair in each request that names one. */
-const stringsBeforePair: Readonly<Record<string, number>> = {
+const stringsBeforeId: Readonly<Record<string, number>> = {
   InitProducerId: 1,
   AddPartitionsToTxn: 1,
   AddOffsetsToTxn: 1,
@@ -228,8 +237,14 @@ const stringsBeforePair: Readonly<Record<string, number>> = {
 }
 
 /** The pair that a request names, in the versions that the library sends; undefined for an API that names none. */
-export function pairIn({ api, body }: { readonly api: string | undefined; readonly body: Buffer }): Pair | undefined {
-  const strings = stringsBeforePair[api ?? '']
+export function idAndEpochIn({
+  api,
+  body,
+}: {
+  readonly api: string | undefined
+  readonly body: Buffer
+}): ProducerIdAndEpoch | undefined {
+  const strings = stringsBeforeId[api ?? '']
   if (strings === undefined) return undefined
   const reader = new WireReader(body)
   for (let index = 0; index < strings; index += 1) reader.compactString()

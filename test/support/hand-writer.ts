@@ -11,8 +11,8 @@ import { encodeIncarnation, encodeTerm, incarnationHeader, termHeader } from '..
 import { encodeKey, encodeLease, encodeRegistration, FencingToken, parseMemberId, parseRole } from '../../src/index.js'
 import type { FetchedBatch } from '../../src/kafka/requests/record-types.js'
 import { openKafkaConnection } from '../../src/kafka/wire/connection.js'
-import type { HandMadeRecord, Pair } from './hand-made.js'
-import { HandMade, noPair, untilIdle } from './hand-made.js'
+import type { HandMadeRecord, ProducerIdAndEpoch } from './hand-made.js'
+import { HandMade, noIdAndEpoch, untilIdle } from './hand-made.js'
 import { freshName } from './kafka-suites.js'
 
 /** What a lease record says, wherever it is not the default. */
@@ -23,10 +23,10 @@ export interface LeaseClaim {
 }
 
 /** A lease of `role` that claims `pair`. */
-export function leaseRecord(role: string, pair: Pair, claim: LeaseClaim = {}): HandMadeRecord {
+export function leaseRecord(role: string, idAndEpoch: ProducerIdAndEpoch, claim: LeaseClaim = {}): HandMadeRecord {
   const grantedAt = BigInt(Date.now())
   const { member = 'hand', lengthMs = 1_000n, term } = claim
-  const token = FencingToken.parse(`${pair.producerId}:${pair.producerEpoch}`)
+  const token = FencingToken.parse(`${idAndEpoch.producerId}:${idAndEpoch.producerEpoch}`)
   const value = encodeLease({ member: parseMemberId(member), token, grantedAt, deadline: grantedAt + lengthMs })
   return { key: leaseKey(role), value, headers: term === undefined ? [] : [[termHeader, encodeTerm(term)]] }
 }
@@ -55,20 +55,20 @@ export function registrationRecord(role: string, member: string, birth?: bigint)
 /** A producer of one transactional id that has minted, and writes to partition 0 of topics. Close it. */
 export class HandWriter {
   readonly wire: HandMade
-  readonly pair: Pair
+  readonly idAndEpoch: ProducerIdAndEpoch
   readonly #sequences = new Map<string, number>()
 
-  private constructor(wire: HandMade, pair: Pair) {
+  private constructor(wire: HandMade, idAndEpoch: ProducerIdAndEpoch) {
     this.wire = wire
-    this.pair = pair
+    this.idAndEpoch = idAndEpoch
   }
 
   /** Mints the id, by which whoever used it is deposed. */
   static async open(bootstrap: readonly string[], transactionalId: string): Promise<HandWriter> {
     const wire = await HandMade.open(bootstrap, transactionalId)
-    const { errorCode, ...pair } = await untilIdle(() => wire.bump())
+    const { errorCode, ...idAndEpoch } = await untilIdle(() => wire.bump())
     if (errorCode !== 0) throw new Error(`InitProducerId of '${transactionalId}' answered ${errorCode}`)
-    return new HandWriter(wire, pair)
+    return new HandWriter(wire, idAndEpoch)
   }
 
   /** One transaction with one Produce for each list of records, committed or aborted. Answers the base offsets. */
@@ -77,16 +77,16 @@ export class HandWriter {
     batches: readonly (readonly HandMadeRecord[])[],
     outcome: 'commit' | 'abort' = 'commit',
   ): Promise<readonly bigint[]> {
-    expectNoError('AddPartitionsToTxn', await untilIdle(() => this.wire.addPartition(this.pair, topic)))
+    expectNoError('AddPartitionsToTxn', await untilIdle(() => this.wire.addPartition(this.idAndEpoch, topic)))
     const responses = await Promise.all(
       batches.map((records) => {
         const baseSequence = this.#sequences.get(topic) ?? 0
         this.#sequences.set(topic, baseSequence + records.length)
-        return this.wire.produce(this.pair, topic, records, { baseSequence })
+        return this.wire.produce(this.idAndEpoch, topic, records, { baseSequence })
       }),
     )
     for (const { errorCode } of responses) expectNoError('Produce', errorCode)
-    expectNoError('EndTxn', (await this.wire.endTransaction(this.pair, outcome === 'commit')).errorCode)
+    expectNoError('EndTxn', (await this.wire.endTransaction(this.idAndEpoch, outcome === 'commit')).errorCode)
     return responses.map(({ baseOffset }) => baseOffset)
   }
 
@@ -103,7 +103,7 @@ export async function writePlainly(
 ): Promise<bigint> {
   const wire = await HandMade.open(bootstrap, 'none')
   try {
-    const { errorCode, baseOffset } = await wire.produce(noPair, topic, records)
+    const { errorCode, baseOffset } = await wire.produce(noIdAndEpoch, topic, records)
     expectNoError('Produce', errorCode)
     return baseOffset
   } finally {

@@ -40,8 +40,8 @@ export async function openTransaction(
   transactionalId: string,
   content: bigint | { readonly topic?: string; readonly partition: number; readonly values: readonly string[] },
 ): Promise<(committed: boolean) => Promise<unknown>> {
-  const pair = await clock.settle(cluster.mint(transactionalId))
-  const identity = { transactionalId, ...pair }
+  const idAndEpoch = await clock.settle(cluster.mint(transactionalId))
+  const identity = { transactionalId, ...idAndEpoch }
   if (typeof content === 'bigint') {
     await ask({ api: 'AddOffsetsToTxn', ...identity, ...group })
     await ask({ api: 'TxnOffsetCommit', ...identity, ...offsetsAt(content) })
@@ -49,7 +49,7 @@ export async function openTransaction(
     const { topic = 'in', partition, values } = content
     await ask({ api: 'AddPartitionsToTxn', ...identity, topics: [{ topic, partitions: [partition] }] })
     cluster.append(topic, partition, {
-      ...pair,
+      ...idAndEpoch,
       baseSequence: 0,
       transactional: true,
       records: values.map((value) => recordOf(value)),

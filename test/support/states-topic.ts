@@ -4,7 +4,7 @@ import type { Runtime } from '../../src/base/runtime.js'
 import type { ProducedRecord } from '../../src/kafka/requests/record-types.js'
 import type { MemoryClusterOptions } from '../../src/testing/memory/cluster.js'
 import { MemoryCluster } from '../../src/testing/memory/cluster.js'
-import type { Pair } from '../../src/testing/memory/transactional-id.js'
+import type { ProducerIdAndEpoch } from '../../src/testing/memory/transactional-id.js'
 
 export const states = '__coordination_state'
 
@@ -26,22 +26,22 @@ let strangers = 0
 export async function commitAsStranger(
   cluster: MemoryCluster,
   runtime: Runtime,
-  recordOf: (pair: Pair) => Pick<ProducedRecord, 'key' | 'value'>,
+  recordOf: (idAndEpoch: ProducerIdAndEpoch) => Pick<ProducedRecord, 'key' | 'value'>,
   transactionalId: string = `stranger-${strangers++}`,
 ): Promise<void> {
-  const pair = await cluster.mint(transactionalId)
-  const records = [{ ...recordOf(pair), headers: [], timestamp: BigInt(Math.trunc(runtime.wallNow())) }]
-  const batch = { ...pair, baseSequence: 0, transactional: true, records }
+  const idAndEpoch = await cluster.mint(transactionalId)
+  const records = [{ ...recordOf(idAndEpoch), headers: [], timestamp: BigInt(Math.trunc(runtime.wallNow())) }]
+  const batch = { ...idAndEpoch, baseSequence: 0, transactional: true, records }
   const topics = [{ topic: states, partitions: [{ partition: 0, batch }] }]
   const connection = cluster.connectCluster(runtime)
   for (const request of [
-    { api: 'AddPartitionsToTxn', transactionalId, ...pair, topics: [{ topic: states, partitions: [0] }] },
+    { api: 'AddPartitionsToTxn', transactionalId, ...idAndEpoch, topics: [{ topic: states, partitions: [0] }] },
     { api: 'Produce', transactionalId, timeoutMs: 1_000, topics },
-    { api: 'EndTxn', transactionalId, ...pair, committed: true },
+    { api: 'EndTxn', transactionalId, ...idAndEpoch, committed: true },
   ] as const) {
     await connection.request('seed', 'work', request, { expiresAt: runtime.monotonicNow() + 1_000 })
   }
   connection.close()
-  const [written, marker] = cluster.batches(states, 0).filter(({ producerId }) => producerId === pair.producerId)
+  const [written, marker] = cluster.batches(states, 0).filter(({ producerId }) => producerId === idAndEpoch.producerId)
   if (written === undefined || marker?.control !== 'commit') throw new Error(`${transactionalId} committed nothing`)
 }

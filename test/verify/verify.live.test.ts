@@ -16,7 +16,7 @@ import { isKafkaBefore } from '../../tools/brokers/versions.js'
 import { bumpUntil } from '../support/epoch-bumps.js'
 import { isLongForm, tell, testWhere } from '../support/form.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
-import { HandMade, pairOf, untilIdle } from '../support/hand-made.js'
+import { HandMade, idAndEpochOf, untilIdle } from '../support/hand-made.js'
 import {
   HandWriter,
   leaseRecord,
@@ -206,7 +206,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
         leader.close()
         mallory.close()
       })
-      await leader.transaction(topic, [[leaseRecord(role, leader.pair, { lengthMs: 60_000n })]])
+      await leader.transaction(topic, [[leaseRecord(role, leader.idAndEpoch, { lengthMs: 60_000n })]])
       const client = clientOf({ topic })
       const codes = ['foreign-record', 'unreadable-record']
       expect((await client.verify()).filter(({ code }) => codes.includes(code))).toEqual([])
@@ -214,12 +214,12 @@ describe.each(kinds())('$name', ({ name, kind }) => {
         { key: 'no key of ours', value: 'v' },
         { key: 'nor this', value: 'v' },
       ])
-      const outside = await writePlainly(bootstrap, topic, [leaseRecord(role, leader.pair)])
+      const outside = await writePlainly(bootstrap, topic, [leaseRecord(role, leader.idAndEpoch)])
       const badValue = await writePlainly(bootstrap, topic, [
         { key: registrationKey(role, 'broken'), value: 'no registration' },
       ])
-      const [forged] = await mallory.transaction(topic, [[leaseRecord(role, mallory.pair)]])
-      await mallory.transaction(topic, [[leaseRecord(role, mallory.pair)]])
+      const [forged] = await mallory.transaction(topic, [[leaseRecord(role, mallory.idAndEpoch)]])
+      await mallory.transaction(topic, [[leaseRecord(role, mallory.idAndEpoch)]])
       const told = (await client.verify()).filter(({ code }) => codes.includes(code))
       expect(told.map(({ code, severity, found }) => [code, severity, found.split(':')[0]])).toEqual([
         ['unreadable-record', 'warning', `2 records, the first at offset ${badKeys}`],
@@ -486,17 +486,17 @@ describeWithOwnKafka('verify on a cluster with log-in', withRights, (cluster) =>
     const id = freshName('hanging')
     const wire = await HandMade.open(cluster().bootstrap, id)
     undo.push(async () => wire.close())
-    const { errorCode, ...pair } = await untilIdle(() => wire.bump())
+    const { errorCode, ...idAndEpoch } = await untilIdle(() => wire.bump())
     expect(errorCode).toBe(0)
     const record = registrationRecord(freshName('role'), 'a')
     const timestamp = BigInt(Date.now() - 3_600_000)
-    const produced = await untilIdle(() => wire.produce(pair, hanging, [record], { timestamp }))
+    const produced = await untilIdle(() => wire.produce(idAndEpoch, hanging, [record], { timestamp }))
     expect(produced.errorCode).toBe(0)
     const [finding] = ofCode(await client.verify(), 'hanging-transaction')
     expect(finding).toMatchObject({ severity: 'error', topic: hanging, partition: 0 })
     expect(finding?.remedy).toContain(`--start-offset ${produced.baseOffset}`)
     // What `kafka-transactions.sh abort` sends.
-    expect(await wire.writeMarker(pair, hanging, false)).toBe(0)
+    expect(await wire.writeMarker(idAndEpoch, hanging, false)).toBe(0)
     expect(ofCode(await client.verify(), 'hanging-transaction')).toEqual([])
   })
 
@@ -508,11 +508,13 @@ describeWithOwnKafka('verify on a cluster with log-in', withRights, (cluster) =>
     const mine = freshName('role')
     const leadership = await leader.acquire(mine)
     expect(ofCode(await checker.verify(), 'hanging-transaction')).toEqual([])
-    const pair = { ...pairOf(leadership.token.toString()), producerEpoch: 32_767 }
+    const idAndEpoch = { ...idAndEpochOf(leadership.token.toString()), producerEpoch: 32_767 }
     const forger = await HandMade.open(cluster().bootstrap, 'none')
     undo.push(async () => forger.close())
     for (;;) {
-      const forged = await forger.produce(pair, wedged, [leaseRecord(mine, nobodysPair, {})], { transactional: false })
+      const forged = await forger.produce(idAndEpoch, wedged, [leaseRecord(mine, nobodysIdAndEpoch, {})], {
+        transactional: false,
+      })
       if (forged.errorCode === 0) break
     }
     let told: readonly VerifyFinding[] = []
@@ -524,4 +526,4 @@ describeWithOwnKafka('verify on a cluster with log-in', withRights, (cluster) =>
 })
 
 /** A token that was minted by nobody, for a lease that nobody will count. */
-const nobodysPair = { producerId: 1n, producerEpoch: 1 }
+const nobodysIdAndEpoch = { producerId: 1n, producerEpoch: 1 }

@@ -383,9 +383,9 @@ describe('transactions', () => {
 describe('records', () => {
   const policy = leasePolicy({ leaseMs: 30_000 })
   const role = 'orders'
-  const pair = { producerId: 7n, producerEpoch: 3 }
+  const idAndEpoch = { producerId: 7n, producerEpoch: 3 }
   const now = Date.now()
-  const lookup: RoleLookup = { found: true, ...pair, sentAt: 100 }
+  const lookup: RoleLookup = { found: true, ...idAndEpoch, sentAt: 100 }
 
   const settledRecord = (
     offset: bigint,
@@ -405,7 +405,11 @@ describe('records', () => {
     ...changes,
   })
   const lease = (offset: bigint, changes: Partial<SettledRecord> = {}, lengthMs = 30_000n): SettledRecord =>
-    settledRecord(offset, leaseRecord(role, pair, { lengthMs }), { transactional: true, ...pair, ...changes })
+    settledRecord(offset, leaseRecord(role, idAndEpoch, { lengthMs }), {
+      transactional: true,
+      ...idAndEpoch,
+      ...changes,
+    })
   const scan = (changes: Partial<PartitionScan> = {}): PartitionScan => ({
     partition: 0,
     firstOffset: 0n,
@@ -664,13 +668,13 @@ describe('questions', () => {
 
   test('a reading leaves out what lies before its start, was aborted, or is open', async () => {
     const { runtime, connection, cluster, deadline } = setUp()
-    const pair = { producerId: 7n, producerEpoch: 1, transactional: true }
+    const idAndEpoch = { producerId: 7n, producerEpoch: 1, transactional: true }
     const batches: FetchedBatch[] = [
       batch(0n, 5n),
-      { ...batch(1n, 5n), ...pair },
-      { ...batch(2n, 5n), ...pair, control: 'abort', records: [] },
+      { ...batch(1n, 5n), ...idAndEpoch },
+      { ...batch(2n, 5n), ...idAndEpoch, control: 'abort', records: [] },
       batch(3n, 5n),
-      { ...batch(4n, 5n), ...pair },
+      { ...batch(4n, 5n), ...idAndEpoch },
     ]
     connection.next('ListOffsets', offsets(1n), offsets(5n)).next('Fetch', fetched(batches))
     const taken: [bigint[], bigint][] = []

@@ -11,7 +11,7 @@ import { parseMemberId, parseRole } from '../../src/format/names.js'
 import { FencingToken } from '../../src/format/token.js'
 import type { Node } from '../../src/kafka/requests/api-table.js'
 import type { ClusterConnection } from '../../src/kafka/requests/connection.js'
-import type { ProducerPair } from '../../src/kafka/requests/epoch-bump.js'
+import type { ProducerIdAndEpoch } from '../../src/kafka/requests/epoch-bump.js'
 import type { FetchedBatch, ProducedRecord } from '../../src/kafka/requests/record-types.js'
 import { openKafkaConnection } from '../../src/kafka/wire/connection.js'
 import { leaseRecord, leaseTombstone, registrationRecord } from '../../src/topics/coordination-records.js'
@@ -20,14 +20,14 @@ import { kafkaAt } from '../../test/support/kafkajs.js'
 /** A role's token with the sequence number of its next record. */
 export interface BareTerm {
   readonly role: Role
-  readonly pair: ProducerPair
+  readonly idAndEpoch: ProducerIdAndEpoch
   sequence: number
 }
 
 const timeoutMs = 10_000
 /** Asked again at once: COORDINATOR_LOAD_IN_PROGRESS of a broker that has just started, and CONCURRENT_TRANSACTIONS. */
 const passing: ReadonlySet<number | undefined> = new Set([14, 51])
-const plain: ProducerPair = { producerId: -1n, producerEpoch: -1 }
+const plain: ProducerIdAndEpoch = { producerId: -1n, producerEpoch: -1 }
 
 /** A member that sends bare requests, for roles of a topic with one partition. `meet` a role before anything else. */
 export class BareMember {
@@ -97,16 +97,16 @@ export class BareMember {
   }
 
   /** Takes the role from whoever has it; with `expected`, only from the holder of that pair. */
-  async bump(role: string, expected: ProducerPair = plain): Promise<BareTerm> {
+  async bump(role: string, expected: ProducerIdAndEpoch = plain): Promise<BareTerm> {
     const request = { api: 'InitProducerId', transactionalId: role, transactionTimeoutMs: 60_000 } as const
     for (;;) {
       const answer = await this.#connection.request(
         this.#coordinatorOf(role),
         'work',
-        { ...request, ...pairOf(expected) },
+        { ...request, ...idAndEpochOf(expected) },
         soon(),
       )
-      if (answer.errorCode === 0) return { role: parseRole(role), pair: pairOf(answer), sequence: 0 }
+      if (answer.errorCode === 0) return { role: parseRole(role), idAndEpoch: idAndEpochOf(answer), sequence: 0 }
       if (!passing.has(answer.errorCode)) throw refused('InitProducerId', answer.errorCode)
     }
   }
@@ -114,7 +114,7 @@ export class BareMember {
   /** Commits a lease of `leaseMs`: the first one, or a renewal. Resolves with the instant at which the broker had its record. */
   async lease(term: BareTerm, leaseMs: number): Promise<number> {
     const author = { role: term.role, memberId: this.#memberId, incarnation: this.#incarnation }
-    const token = FencingToken.of(term.pair.producerId, term.pair.producerEpoch)
+    const token = FencingToken.of(term.idAndEpoch.producerId, term.idAndEpoch.producerEpoch)
     return await this.#commit(term, leaseRecord(author, { token, term: undefined, leaseMs }, systemRuntime))
   }
 
@@ -175,7 +175,7 @@ export class BareMember {
 
   /** The three requests of a transaction. */
   async #commit(term: BareTerm, record: ProducedRecord): Promise<number> {
-    const identity = { transactionalId: term.role, ...term.pair }
+    const identity = { transactionalId: term.role, ...term.idAndEpoch }
     const topics = [{ topic: this.#topic, partitions: [0] }]
     const coordinator = this.#coordinatorOf(term.role)
     for (;;) {
@@ -185,7 +185,7 @@ export class BareMember {
       if (errorCode === 0) break
       if (!passing.has(errorCode)) throw refused('AddPartitionsToTxn', errorCode)
     }
-    await this.#produce(term.role, term.pair, term.sequence++, record)
+    await this.#produce(term.role, term.idAndEpoch, term.sequence++, record)
     const producedAt = performance.now()
     const ended = await this.#connection.request(
       coordinator,
@@ -199,11 +199,11 @@ export class BareMember {
 
   async #produce(
     transactionalId: string | null,
-    pair: ProducerPair,
+    idAndEpoch: ProducerIdAndEpoch,
     baseSequence: number,
     record: ProducedRecord,
   ): Promise<void> {
-    const batch = { ...pair, baseSequence, transactional: transactionalId !== null, records: [record] }
+    const batch = { ...idAndEpoch, baseSequence, transactional: transactionalId !== null, records: [record] }
     const topics = [{ topic: this.#topic, partitions: [{ partition: 0, batch }] }]
     const request = { api: 'Produce', transactionalId, timeoutMs, topics } as const
     const answer = await this.#connection.request(this.#leader, 'work', request, soon())
@@ -217,7 +217,7 @@ function soon(): { readonly expiresAt: number } {
   return { expiresAt: performance.now() + timeoutMs }
 }
 
-function pairOf({ producerId, producerEpoch }: ProducerPair): ProducerPair {
+function idAndEpochOf({ producerId, producerEpoch }: ProducerIdAndEpoch): ProducerIdAndEpoch {
   return { producerId, producerEpoch }
 }
 

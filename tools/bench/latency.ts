@@ -164,7 +164,7 @@ const handOver: Measure = {
       const end = await next.end()
       return await timeOf(async () => {
         const seen = next.untilCommitted(end)
-        await leader.vacate(await leader.bump(role, term.pair))
+        await leader.vacate(await leader.bump(role, term.idAndEpoch))
         await seen
         await next.lookup(role)
         await next.lease(await next.bump(role), leaseMs)

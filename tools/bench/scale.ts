@@ -39,7 +39,7 @@ async function millionRenewals(brokers: readonly string[]): Promise<Pick<Reading
   const topic = await compactedTopic(brokers, `bench-renewals-${process.ppid}`)
   const role = `read-${topic}`
   const writer = await HandWriter.open(brokers, role)
-  const lease = leaseRecord(role, writer.pair, { lengthMs: 60_000n })
+  const lease = leaseRecord(role, writer.idAndEpoch, { lengthMs: 60_000n })
   const [term = -1n] = await writer.transaction(topic, [[lease]])
   const renewal = { ...lease, headers: [[termHeader, encodeTerm(term)]] as const }
   const batch = Array.from({ length: renewalsOfBatch }, () => renewal)

@@ -63,15 +63,15 @@ export function watchHangingTransactions(services: Services, log: FleetLog): () 
   // which fences the member. If the member is alive, it gets a new token and keeps its entities.
   async function abort(role: Role, transactions: readonly OpenTransaction[]): Promise<void> {
     const coordination = await services.log(deadline())
-    const pair = await bumpUntilResponse(services, role, deadline())
-    if (pair === undefined) return
-    await abortHanging(services.cluster, role, pair, transactions, untilVacant(services))
+    const idAndEpoch = await bumpUntilResponse(services, role, deadline())
+    if (idAndEpoch === undefined) return
+    await abortHanging(services.cluster, role, idAndEpoch, transactions, untilVacant(services))
     for (const one of transactions) {
       const { topic, partition } = one
       warn(one, role, 'hung without a marker and was aborted; check your data, as its records may be lost')
       diagnostics.emit('healed', { transactionalId: role, topic, partition, cause: 'lost-marker' })
     }
-    await vacateDeposed(services, coordination, role, pair)
+    await vacateDeposed(services, coordination, role, idAndEpoch)
   }
 
   function warn(transaction: OpenTransaction, transactionalId: string | undefined, fate: string): void {

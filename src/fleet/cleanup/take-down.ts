@@ -27,22 +27,22 @@ export async function takeDown(
   // If the peer has renewed or rejoined, fencing it would hit a live member.
   await Promise.all([coordination.readToEnd(role, bumpBy), log.readToEnd(bumpBy)])
   if (!isDead()) return false
-  const pair = await bumpUntilResponse(services, role, bumpBy)
+  const idAndEpoch = await bumpUntilResponse(services, role, bumpBy)
   // Another process bumped the peer's epoch meanwhile: either another evicting member, or the peer, which is alive.
-  if (pair === undefined) return false
+  if (idAndEpoch === undefined) return false
   const deadline = untilVacant(services)
-  coordination.nameProducer(role, pair.producerId)
+  coordination.nameProducer(role, idAndEpoch.producerId)
   await Promise.all([coordination.readToEnd(role, deadline), log.readToEnd(deadline)])
   // Fencing has ended the peer's transaction. If the log still shows uncommitted rows of the peer, Kafka has lost
   // their commit or abort marker. The eviction commits under the peer's producer id, which would commit those rows
   // too. So abort them now, and evict the peer at the next check.
-  if ([...log.openRows()].some(({ producerId }) => producerId === pair.producerId)) {
-    await abortHanging(services.cluster, role, pair, [log], deadline)
+  if ([...log.openRows()].some(({ producerId }) => producerId === idAndEpoch.producerId)) {
+    await abortHanging(services.cluster, role, idAndEpoch, [log], deadline)
     return false
   }
   // The peer may have renewed or rejoined while it was being fenced. So delete its rows only if it is still dead.
   const tombstone = { topic: log.topic, partition: log.partition, records: lastRowsOf(rows, log.view, peer) }
   const more = isDead() ? [tombstone] : []
-  await vacate(services, coordination, role, pair, { incarnation: undefined, member: peer }, deadline, more)
+  await vacate(services, coordination, role, idAndEpoch, { incarnation: undefined, member: peer }, deadline, more)
   return more.length > 0
 }

@@ -6,10 +6,10 @@
  */
 import type { Coordinators } from './coordinator.js'
 import type { Deadline } from './deadline.js'
-import { type BumpLock, bumpExpecting, type EpochBumps, type ProducerPair } from './epoch-bump.js'
+import { type BumpLock, bumpExpecting, type EpochBumps, type ProducerIdAndEpoch } from './epoch-bump.js'
 
 export type Bumped =
-  | { readonly kind: 'bumped'; readonly pair: ProducerPair }
+  | { readonly kind: 'bumped'; readonly idAndEpoch: ProducerIdAndEpoch }
   /** Somebody else minted after the first mint. The old token is dead all the same. */
   | { readonly kind: 'overtaken' }
   /** The coordinator is finishing a transaction: repeat the lookup. */
@@ -28,17 +28,17 @@ export async function bumpTwice(
   transactionTimeoutMs: number,
   deadline: Deadline,
   secondDeadline: () => Deadline,
-  isEnough: (pair: ProducerPair) => boolean = () => false,
+  isEnough: (idAndEpoch: ProducerIdAndEpoch) => boolean = () => false,
 ): Promise<Bumped> {
   const first = await lock.bump(transactionTimeoutMs, coordinators.requestDeadline(deadline))
   if (first.kind === 'repeat-lookup') return { kind: 'busy' }
   if (first.kind === 'failed') return { kind: 'failed', cause: first.cause }
-  epochBumps.unusedPairs.set(role, first.pair)
-  if (isEnough(first.pair)) return { kind: 'bumped', pair: first.pair }
+  epochBumps.unusedEpochs.set(role, first.idAndEpoch)
+  if (isEnough(first.idAndEpoch)) return { kind: 'bumped', idAndEpoch: first.idAndEpoch }
   // Needed whatever transaction.version the cluster runs: any client may end its transactions by EndTxn 5, which hands
   // out the next epoch.
-  const pair = await bumpExpecting(coordinators, role, first.pair, transactionTimeoutMs, secondDeadline())
-  if (pair === undefined) return { kind: 'overtaken' }
-  epochBumps.unusedPairs.set(role, pair)
-  return { kind: 'bumped', pair }
+  const idAndEpoch = await bumpExpecting(coordinators, role, first.idAndEpoch, transactionTimeoutMs, secondDeadline())
+  if (idAndEpoch === undefined) return { kind: 'overtaken' }
+  epochBumps.unusedEpochs.set(role, idAndEpoch)
+  return { kind: 'bumped', idAndEpoch }
 }

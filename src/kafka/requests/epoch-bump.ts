@@ -17,13 +17,13 @@ import { type RetryRules, retry } from './retry.js'
 import { type DescribedIds, settleUnknownIds } from './unknown-ids.js'
 
 /** A producer id with its epoch, as InitProducerId answers them. */
-export interface ProducerPair {
+export interface ProducerIdAndEpoch {
   readonly producerId: bigint
   readonly producerEpoch: number
 }
 
 /** What the coordinator answered about a role, and when (monotonic ms). */
-export interface TransactionLookup extends ProducerPair {
+export interface TransactionLookup extends ProducerIdAndEpoch {
   /** False when the coordinator does not know the transactional id (105). */
   readonly found: boolean
   readonly state: string
@@ -39,7 +39,7 @@ export interface TransactionLookup extends ProducerPair {
 }
 
 export type BumpOutcome =
-  | { readonly kind: 'bumped'; readonly pair: ProducerPair }
+  | { readonly kind: 'bumped'; readonly idAndEpoch: ProducerIdAndEpoch }
   /** The coordinator is finishing another transaction: repeat the lookup. */
   | { readonly kind: 'repeat-lookup' }
   /** Repeat the lookup after a back-off. Nothing was minted, unless `unknown`: then the answer was lost. */
@@ -76,7 +76,7 @@ export class EpochBumps {
    * The pair that this process minted last for each id, until a lease is committed under it. Such a pair is no
    * stranger's.
    */
-  readonly unusedPairs: Map<string, ProducerPair> = new Map()
+  readonly unusedEpochs: Map<string, ProducerIdAndEpoch> = new Map()
   readonly #cluster: ClusterParts
   readonly #queues = new Map<number, LockQueue>()
 
@@ -245,7 +245,7 @@ export class BumpLock {
    *
    * @throws CoordinationError when no mint can succeed.
    */
-  async bump(transactionTimeoutMs: number, expiresAt: number, expected?: ProducerPair): Promise<BumpOutcome> {
+  async bump(transactionTimeoutMs: number, expiresAt: number, expected?: ProducerIdAndEpoch): Promise<BumpOutcome> {
     const attempted = { operation: 'Write', resource: `transactional id '${this.#role}'` }
     try {
       const reply = this.#cluster.connection.request(
@@ -263,7 +263,7 @@ export class BumpLock {
       this.#queue.waiting[0]?.prepare()
       const response = await reply
       const disposition = dispositionOf('InitProducerId', response.errorCode)
-      if (disposition === 'ok') return { kind: 'bumped', pair: pairOf(response) }
+      if (disposition === 'ok') return { kind: 'bumped', idAndEpoch: idAndEpochOf(response) }
       if (disposition === 'retry-now') return { kind: 'repeat-lookup' }
       const refusal = refusalError('InitProducerId', response.errorCode, attempted)
       if (disposition === 'permanent') throw refusal
@@ -294,10 +294,10 @@ export class BumpLock {
 export async function bumpExpecting(
   coordinators: Coordinators,
   role: string,
-  expected: ProducerPair,
+  expected: ProducerIdAndEpoch,
   transactionTimeoutMs: number,
   deadline: Deadline,
-): Promise<ProducerPair | undefined> {
+): Promise<ProducerIdAndEpoch | undefined> {
   const attempted = { operation: 'Write', resource: `transactional id '${role}'` }
   const responded: Responded<'InitProducerId'> = await coordinators.ask(
     transactionKey(role),
@@ -313,7 +313,7 @@ export async function bumpExpecting(
     attempted,
     deadline,
   )
-  if (responded.disposition === 'ok') return pairOf(responded.response)
+  if (responded.disposition === 'ok') return idAndEpochOf(responded.response)
   if (responded.disposition === 'fenced') return undefined
   throw refusalError('InitProducerId', responded.errorCode, attempted)
 }
@@ -328,6 +328,6 @@ export function transactionLookup(
   return { found, state, producerId, producerEpoch, partitions, startTimeMs, sentAt, respondedAt }
 }
 
-function pairOf({ producerId, producerEpoch }: ProducerPair): ProducerPair {
+function idAndEpochOf({ producerId, producerEpoch }: ProducerIdAndEpoch): ProducerIdAndEpoch {
   return { producerId, producerEpoch }
 }

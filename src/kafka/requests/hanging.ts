@@ -8,7 +8,7 @@
 import type { ActiveProducer } from './api-table.js'
 import type { Cluster } from './cluster.js'
 import type { Deadline } from './deadline.js'
-import type { ProducerPair } from './epoch-bump.js'
+import type { ProducerIdAndEpoch } from './epoch-bump.js'
 import { byLeader, mayRead, type Survey } from './survey.js'
 import { producerEpoch, Transaction } from './transaction.js'
 
@@ -89,11 +89,11 @@ export async function asHanging(
 export async function abortHanging(
   cluster: Cluster,
   transactionalId: string,
-  pair: ProducerPair,
+  idAndEpoch: ProducerIdAndEpoch,
   partitions: readonly Pick<OpenTransaction, 'topic' | 'partition'>[],
   deadline: Deadline,
 ): Promise<void> {
-  const transaction = new Transaction(cluster, producerEpoch(transactionalId, pair))
+  const transaction = new Transaction(cluster, producerEpoch(transactionalId, idAndEpoch))
   const entries = partitions.map(({ topic, partition }) => ({ topic, partition, records: [] }))
   await transaction.send(entries, deadline)
   await transaction.end(false, deadline)

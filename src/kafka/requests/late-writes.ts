@@ -9,7 +9,7 @@ import { instantOf, longestSince } from '../../base/runtime.js'
 import type { Cluster } from './cluster.js'
 import { transactionKey } from './coordinator.js'
 import { type Deadline, isPast } from './deadline.js'
-import { type BumpOutcome, LookupFailure, type ProducerPair, repeatLookups } from './epoch-bump.js'
+import { type BumpOutcome, LookupFailure, type ProducerIdAndEpoch, repeatLookups } from './epoch-bump.js'
 import { ownCode } from './error-table.js'
 import { retry } from './retry.js'
 
@@ -26,7 +26,7 @@ const freshLookupMs = 250
 export function raiseEpoch(
   { runtime, coordinators, epochBumps, transactionTimeoutMs }: Cluster,
   id: string,
-  pair: ProducerPair,
+  idAndEpoch: ProducerIdAndEpoch,
   deadline: Deadline,
 ): Promise<BumpOutcome | undefined> {
   const notRaised = (cause?: unknown): Error => new LookupFailure(`Timed out fencing producer '${id}'`, cause)
@@ -38,10 +38,10 @@ export function raiseEpoch(
       const askedAt = instantOf(runtime)
       const { found, state, producerId, producerEpoch } = await lock.describeTransaction(deadline)
       // A mint that was answered 15 or 16 may have raised the epoch all the same.
-      if (!found || producerId !== pair.producerId || producerEpoch !== pair.producerEpoch) return outcome
+      if (!found || producerId !== idAndEpoch.producerId || producerEpoch !== idAndEpoch.producerEpoch) return outcome
       const isStale = longestSince(runtime, askedAt) > limitMs
       if (isStale || state.startsWith('Prepare') || isPast(runtime, deadline)) throw notRaised()
-      outcome = await lock.bump(transactionTimeoutMs, coordinators.requestDeadline(deadline), pair)
+      outcome = await lock.bump(transactionTimeoutMs, coordinators.requestDeadline(deadline), idAndEpoch)
       if (outcome.kind === 'failed' && !outcome.unknown) throw notRaised(outcome.cause)
       return outcome
     } finally {
@@ -54,13 +54,13 @@ export function raiseEpoch(
 export async function fenceGroups(
   cluster: Cluster,
   transactionalId: string,
-  pair: ProducerPair,
+  idAndEpoch: ProducerIdAndEpoch,
   groupIds: Iterable<string>,
   deadline: Deadline,
 ): Promise<void> {
-  const next = await raiseEpoch(cluster, transactionalId, pair, deadline)
+  const next = await raiseEpoch(cluster, transactionalId, idAndEpoch, deadline)
   if (next?.kind !== 'bumped') return
-  const identity = { transactionalId, ...next.pair }
+  const identity = { transactionalId, ...next.idAndEpoch }
   const attempted = { operation: 'Write', resource: `transactional id '${transactionalId}'` }
   const key = transactionKey(transactionalId)
   const requests = [

@@ -11,13 +11,13 @@ import type { TopicPartition } from './at-leader.js'
 import { nextSequence } from './batches.js'
 import type { Cluster } from './cluster.js'
 import type { Deadline } from './deadline.js'
-import type { ProducerPair } from './epoch-bump.js'
+import type { ProducerIdAndEpoch } from './epoch-bump.js'
 import { checkRetriable, OperatingFailure } from './failures.js'
 import { retry } from './retry.js'
 import { Survey } from './survey.js'
 
 /** How far a producer has written in a partition. */
-export interface WritePosition extends ProducerPair {
+export interface WritePosition extends ProducerIdAndEpoch {
   readonly nextSequence: number
 }
 
@@ -26,7 +26,7 @@ export type LastCommits = Map<string, WritePosition>
 
 export interface LostMarkersOptions {
   readonly cluster: Cluster
-  readonly pair: ProducerPair
+  readonly idAndEpoch: ProducerIdAndEpoch
   readonly lastCommits: LastCommits
   /** Whether a write to the topic is checked. `isGuarded` tells guarded records from rows that the library appends. */
   covers(topic: string, isGuarded: boolean): boolean
@@ -43,14 +43,14 @@ export class LostMarkers {
 
   /** Whether the partition may hold open records that no commit has covered. */
   isInDoubt({ topic, partition }: TopicPartition, isGuarded: boolean, sequence: number): boolean {
-    const { covers, pair, lastCommits } = this.#options
-    return covers(topic, isGuarded) && !isAt(lastCommits.get(`${topic}-${partition}`), pair, sequence)
+    const { covers, idAndEpoch, lastCommits } = this.#options
+    return covers(topic, isGuarded) && !isAt(lastCommits.get(`${topic}-${partition}`), idAndEpoch, sequence)
   }
 
   /** Notes a commit. The partitions that it wrote to are named `topic-partition`, as are the keys of `sequences`. */
   committed(written: Iterable<string>, sequences: ReadonlyMap<string, number>): void {
-    const { covers, pair, lastCommits } = this.#options
-    const { producerId, producerEpoch } = pair
+    const { covers, idAndEpoch, lastCommits } = this.#options
+    const { producerId, producerEpoch } = idAndEpoch
     for (const name of written) {
       if (!covers(name.slice(0, name.lastIndexOf('-')), true)) continue
       lastCommits.set(name, { producerId, producerEpoch, nextSequence: sequences.get(name) ?? 0 })
@@ -90,7 +90,7 @@ export class LostMarkers {
     partitions: readonly number[],
     deadline: Deadline,
   ): Promise<ReadonlyMap<number, ActiveProducer>> {
-    const { cluster, pair } = this.#options
+    const { cluster, idAndEpoch } = this.#options
     const expiresAt = Math.min(deadline.expiresAt, cluster.deadline(1).expiresAt)
     const brokers = new Map<number, { readonly node: Node; readonly led: number[] }>()
     for (const partition of partitions) {
@@ -107,7 +107,7 @@ export class LostMarkers {
         throw new OperatingFailure(`the open transactions in '${topic}' were not listed: ${asked.reason}`)
       }
       for (const [partition, producers] of asked.kind === 'responded' ? asked.value : []) {
-        const own = producers.find(({ producerId }) => producerId === pair.producerId)
+        const own = producers.find(({ producerId }) => producerId === idAndEpoch.producerId)
         if (own !== undefined && own.transactionStart >= 0n) open.set(partition, own)
       }
     }
@@ -116,10 +116,10 @@ export class LostMarkers {
   }
 }
 
-function isAt(position: WritePosition | undefined, pair: ProducerPair, sequence: number): boolean {
+function isAt(position: WritePosition | undefined, idAndEpoch: ProducerIdAndEpoch, sequence: number): boolean {
   return (
     position?.nextSequence === sequence &&
-    position.producerEpoch === pair.producerEpoch &&
-    position.producerId === pair.producerId
+    position.producerEpoch === idAndEpoch.producerEpoch &&
+    position.producerId === idAndEpoch.producerId
   )
 }

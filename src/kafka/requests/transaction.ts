@@ -13,7 +13,7 @@ import { batchBytesOf, inBatches, nextSequence, recordCountOf } from './batches.
 import type { Cluster } from './cluster.js'
 import type { CoordinatorKey, Responded } from './coordinator.js'
 import type { Deadline } from './deadline.js'
-import type { ProducerPair } from './epoch-bump.js'
+import type { ProducerIdAndEpoch } from './epoch-bump.js'
 import {
   dispositionOf,
   isCommitRefused,
@@ -121,7 +121,7 @@ export class TransactionFailure extends OperatingFailure {
 /** What must be remembered under one token from one transaction to the next. */
 export interface ProducerEpoch {
   readonly transactionalId: string
-  readonly pair: ProducerPair
+  readonly idAndEpoch: ProducerIdAndEpoch
   /** Next sequence number by partition. */
   readonly sequences: Map<string, number>
   /** Offset of the last appended batch by partition. */
@@ -137,10 +137,10 @@ export interface ProducerEpoch {
   additionLost: boolean
 }
 
-export function producerEpoch(transactionalId: string, pair: ProducerPair): ProducerEpoch {
+export function producerEpoch(transactionalId: string, idAndEpoch: ProducerIdAndEpoch): ProducerEpoch {
   return {
     transactionalId,
-    pair,
+    idAndEpoch,
     sequences: new Map(),
     lastBatchOffsets: new Map(),
     batchLimits: new Map(),
@@ -187,7 +187,7 @@ export class Transaction {
   }
 
   get producerId(): bigint {
-    return this.#epoch.pair.producerId
+    return this.#epoch.idAndEpoch.producerId
   }
 
   get recordCount(): number {
@@ -416,19 +416,19 @@ export class Transaction {
 
   /** Leaves a marker of the next epoch wherever a late write may arrive (I9, unknown outcome). */
   async #endBeforeLateWrite(committed: boolean, deadline: Deadline): Promise<void> {
-    const { transactionalId, pair } = this.#epoch
+    const { transactionalId, idAndEpoch } = this.#epoch
     if (committed) {
       await this.#sendEnd(true, deadline)
       // Only offsets can be late here: a partition knows the copy of an answered Produce by its sequence number.
       const briefly = { expiresAt: this.#cluster.coordinators.requestDeadline(deadline) }
-      await fenceGroups(this.#cluster, transactionalId, pair, this.#groups, briefly).catch((error: unknown) => {
+      await fenceGroups(this.#cluster, transactionalId, idAndEpoch, this.#groups, briefly).catch((error: unknown) => {
         // The commit stands, whatever became of the fence.
         if (!(error instanceof OperatingFailure || isCoordinationError(error))) throw error
       })
       return
     }
     // No EndTxn, even if this mint is lost: the next mint and the transaction's timeout raise the epoch too.
-    const outcome = await raiseEpoch(this.#cluster, transactionalId, pair, deadline).catch((error: unknown) => {
+    const outcome = await raiseEpoch(this.#cluster, transactionalId, idAndEpoch, deadline).catch((error: unknown) => {
       throw asFailure(error)
     })
     if (outcome === undefined) throw fenced(this.#epoch)
@@ -566,7 +566,7 @@ export class Transaction {
   /** Divides records into batches, with the sequence numbers that they will probably get. A plan uses no number up. */
   #plan(entry: Entry): PartitionBatch[] {
     const { topic, partition, compression } = entry
-    const { producerId, producerEpoch } = this.#epoch.pair
+    const { producerId, producerEpoch } = this.#epoch.idAndEpoch
     let baseSequence = this.#epoch.sequences.get(nameOf(topic, partition)) ?? 0
     const parts = 'buffers' in entry ? entry.buffers : inBatches(entry.records, maxBatchBytes(this.#epoch, topic))
     return parts.map((part) => {
@@ -691,9 +691,9 @@ export class Transaction {
     if (responded.disposition === 'fenced') throw fenced(this.#epoch)
   }
 
-  #identity(): { transactionalId: string } & ProducerPair {
-    const { transactionalId, pair } = this.#epoch
-    return { transactionalId, producerId: pair.producerId, producerEpoch: pair.producerEpoch }
+  #identity(): { transactionalId: string } & ProducerIdAndEpoch {
+    const { transactionalId, idAndEpoch } = this.#epoch
+    return { transactionalId, producerId: idAndEpoch.producerId, producerEpoch: idAndEpoch.producerEpoch }
   }
 
   #taintByWrite(why: string): void {
@@ -715,7 +715,7 @@ export class Transaction {
  */
 export async function abortStrayTransaction(
   { coordinators }: Cluster,
-  { transactionalId, pair, additionLost }: ProducerEpoch,
+  { transactionalId, idAndEpoch, additionLost }: ProducerEpoch,
   deadline: Deadline,
 ): Promise<void> {
   if (!additionLost) return
@@ -723,7 +723,7 @@ export async function abortStrayTransaction(
   await coordinators.ask<'EndTxn'>(
     { keyType: 'transaction', key: transactionalId },
     'work',
-    { api: 'EndTxn', transactionalId, ...pair, committed: false },
+    { api: 'EndTxn', transactionalId, ...idAndEpoch, committed: false },
     ownCode,
     { operation: 'Write', resource: `transactional id '${transactionalId}'` },
     deadline,
@@ -771,7 +771,7 @@ function batchOf(
 function fenced(epoch: ProducerEpoch): TransactionFailure {
   return new TransactionFailure(
     { kind: 'fenced' },
-    `The broker refused the token ${epoch.pair.producerId}:${epoch.pair.producerEpoch} of '${epoch.transactionalId}'`,
+    `The broker refused the token ${epoch.idAndEpoch.producerId}:${epoch.idAndEpoch.producerEpoch} of '${epoch.transactionalId}'`,
   )
 }
 

@@ -44,7 +44,7 @@ export class StoreWriter {
   }
 
   get producerId(): bigint | undefined {
-    return this.#epoch?.pair.producerId
+    return this.#epoch?.idAndEpoch.producerId
   }
 
   record(key: Uint8Array, value: Uint8Array | null): ProducedRecord {
@@ -96,8 +96,8 @@ export class StoreWriter {
     if (!isMarkerLost) return
     const message = `Aborting a transaction of '${member}' in the lease store, because Kafka has left it without a marker; ${runbook}`
     diagnostics.warn({ transactionalId, offset: String(row.offset) }, message)
-    const { pair } = await this.#bump(transactionalId, deadline)
-    await abortHanging(cluster, transactionalId, pair, [place], deadline)
+    const { idAndEpoch } = await this.#bump(transactionalId, deadline)
+    await abortHanging(cluster, transactionalId, idAndEpoch, [place], deadline)
     diagnostics.emit('healed', { ...found, cause: 'lost-marker' })
   }
 
@@ -127,7 +127,7 @@ export class StoreWriter {
   #bump(id: string, deadline: Deadline): Promise<ProducerEpoch> {
     return this.#afterLookup(id, deadline, async (lock) => {
       const bumped = await bumpTwice(this.#services, lock, id, this.#timeoutMs, deadline, () => deadline)
-      if (bumped.kind === 'bumped') return producerEpoch(id, bumped.pair)
+      if (bumped.kind === 'bumped') return producerEpoch(id, bumped.idAndEpoch)
       if (bumped.kind === 'failed') {
         const { cause } = bumped
         throw new OperatingFailure(`InitProducerId failed for '${id}': ${String(cause)}`, { cause })

@@ -12,7 +12,7 @@ import type { Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
 import { type Bumped, bumpTwice } from '../../kafka/requests/bump-twice.js'
 import { type Deadline, isPast, pause } from '../../kafka/requests/deadline.js'
-import { LookupFailure, type ProducerPair, type TransactionLookup } from '../../kafka/requests/epoch-bump.js'
+import { LookupFailure, type ProducerIdAndEpoch, type TransactionLookup } from '../../kafka/requests/epoch-bump.js'
 import { transportError } from '../../kafka/requests/failures.js'
 import { backoffMs, concurrentTransactionsDelayMs } from '../../kafka/requests/retry.js'
 import { isFencedFailure, missingPermissionIn } from '../../kafka/requests/transaction.js'
@@ -39,10 +39,10 @@ export async function deposeHolder(
     // There is nobody to depose, and a mint would make the next challenger wait for a stranger.
     if (status.state === 'vacant' && isExplained) return status
     if (only !== undefined && status.token?.equals(only) !== true) return status
-    const pair = await bumpUntilResponse(services, role, deadline)
+    const idAndEpoch = await bumpUntilResponse(services, role, deadline)
     // Undefined: another member minted in between. That deposed the holder as well, and the next lease is that
     // member's.
-    if (pair !== undefined) await vacateDeposed(services, log, role, pair)
+    if (idAndEpoch !== undefined) await vacateDeposed(services, log, role, idAndEpoch)
     return status
   } catch (error) {
     if (deadline.signal?.aborted) throw deadline.signal.reason
@@ -55,12 +55,12 @@ export async function bumpUntilResponse(
   services: Services,
   role: Role,
   deadline: Deadline,
-): Promise<ProducerPair | undefined> {
+): Promise<ProducerIdAndEpoch | undefined> {
   const { runtime } = services
   let busySince: number | undefined
   for (let failures = 0, busy = 0; ; ) {
     const { bumped, lookup } = await bumpUnderLock(services, role, deadline)
-    if (bumped.kind === 'bumped') return bumped.pair
+    if (bumped.kind === 'bumped') return bumped.idAndEpoch
     if (bumped.kind === 'overtaken') return undefined
     let delayMs: number
     if (bumped.kind === 'failed') {
@@ -123,10 +123,10 @@ export async function vacateDeposed(
   services: Services,
   log: CoordinationLog,
   role: Role,
-  pair: ProducerPair,
+  idAndEpoch: ProducerIdAndEpoch,
 ): Promise<void> {
   const deadline = untilVacant(services)
-  log.nameProducer(role, pair.producerId)
+  log.nameProducer(role, idAndEpoch.producerId)
   await log.readToEnd(role, deadline)
   const state = log.stateOf(role)
   if (state === undefined) {
@@ -134,7 +134,7 @@ export async function vacateDeposed(
   }
   const member = holderOf(state)?.member
   try {
-    await vacate(services, log, role, pair, { incarnation: undefined, member }, deadline)
+    await vacate(services, log, role, idAndEpoch, { incarnation: undefined, member }, deadline)
   } catch (error) {
     // The next leader minted before the tombstones were committed.
     if (isFencedFailure(error)) return

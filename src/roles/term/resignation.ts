@@ -9,7 +9,7 @@
 import { registrationOf } from '../../election/role-state.js'
 import { compareIncarnations } from '../../format/headers.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
-import { bumpExpecting, type ProducerPair } from '../../kafka/requests/epoch-bump.js'
+import { bumpExpecting, type ProducerIdAndEpoch } from '../../kafka/requests/epoch-bump.js'
 import { abortStrayTransaction } from '../../kafka/requests/transaction.js'
 import type { Services } from '../../services/services.js'
 import { vacate } from '../vacate.js'
@@ -20,7 +20,7 @@ export async function seal(
   { epochBumps, coordinators, cluster }: Services,
   { role, token, epoch, policy }: WonTerm,
   deadline: Deadline,
-): Promise<ProducerPair | undefined> {
+): Promise<ProducerIdAndEpoch | undefined> {
   // While a transaction is open, transaction version 0 answers the seal as if somebody else had minted.
   await abortStrayTransaction(cluster, epoch, deadline)
   const lock = await epochBumps.takeLock(role, 'seal', deadline)
@@ -35,7 +35,7 @@ export async function seal(
 export async function vacateSealed(
   services: Services,
   { role, log, incarnation }: WonTerm,
-  sealed: ProducerPair,
+  sealed: ProducerIdAndEpoch,
   deadline: Deadline,
 ): Promise<void> {
   const { memberId } = services.settings

@@ -14,7 +14,7 @@ import type { Receipt } from '../../election/receipt.js'
 import { roster } from '../../election/succession.js'
 import type { MemberId, Role } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
-import type { ProducerPair } from '../../kafka/requests/epoch-bump.js'
+import type { ProducerIdAndEpoch } from '../../kafka/requests/epoch-bump.js'
 import { Producer } from '../../producer/producer.js'
 import type { TermHealth } from '../../services/health.js'
 import { rememberEndedToken } from '../../services/role-memory.js'
@@ -365,7 +365,7 @@ export class Term {
     await this.producer.idle()
     if (this.ended !== undefined) return 'already-ended'
     const deadline = this.producer.transactions.wholeLease
-    let sealed: ProducerPair | undefined
+    let sealed: ProducerIdAndEpoch | undefined
     this.#wedge.start(this.#clock.remainingMs)
     try {
       sealed = await seal(this.#services, this.#won, deadline).finally(() => this.#wedge.stop())

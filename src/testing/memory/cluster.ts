@@ -38,7 +38,7 @@ import type { ServedName, ServedOutcome, ServedRequest, ServedResponse, ServingC
 import { type GivenTimings, timingsOf } from './timings.js'
 import { consumerOffsetsTopic, MemoryTopics, transactionStateTopic } from './topics.js'
 import { TransactionCoordinators } from './transaction-coordinators.js'
-import type { Pair, TransactionalState } from './transactional-id.js'
+import type { ProducerIdAndEpoch, TransactionalState } from './transactional-id.js'
 
 /** Options of a `MemoryCluster`. */
 export interface MemoryClusterOptions {
@@ -283,7 +283,7 @@ export class MemoryCluster implements ServingCluster {
    * Sends a plain InitProducerId, as another process would, and so fences the current producer. Rejects while the id's
    * last transaction is unfinished.
    */
-  async mint(transactionalId: string): Promise<Pair> {
+  async mint(transactionalId: string): Promise<ProducerIdAndEpoch> {
     const request = {
       api: 'InitProducerId',
       transactionalId,
@@ -295,11 +295,11 @@ export class MemoryCluster implements ServingCluster {
     const { version } = seamVersions.InitProducerId
     const response = await this.#coordinators.initProducerId(nodeId, request, version)
     const isFinished = response.errorCode !== code.concurrentTransactions
-    const { errorCode, ...pair } = isFinished
+    const { errorCode, ...idAndEpoch } = isFinished
       ? response
       : await this.#coordinators.initProducerId(nodeId, request, version)
     if (errorCode !== code.none) throw new Error(`InitProducerId of '${transactionalId}' answered ${errorCode}`)
-    return pair
+    return idAndEpoch
   }
 
   /** The broker that coordinates the id; -1 when none does. */
@@ -318,8 +318,8 @@ export class MemoryCluster implements ServingCluster {
    *
    * @hidden
    */
-  assumeTransactionalId(transactionalId: string, pair: Pair): void {
-    this.#coordinators.assume(transactionalId, pair)
+  assumeTransactionalId(transactionalId: string, idAndEpoch: ProducerIdAndEpoch): void {
+    this.#coordinators.assume(transactionalId, idAndEpoch)
   }
 
   /**

@@ -22,11 +22,11 @@ import {
   type EnlistedPartition,
   fencedState,
   freshState,
+  idAndEpochAfter,
   isPrepared,
   isUnfinished,
   lastEpoch,
-  type Pair,
-  pairAfter,
+  type ProducerIdAndEpoch,
   partitionKey,
   type TransactionalState,
 } from './transactional-id.js'
@@ -65,7 +65,7 @@ export interface CoordinatorsOptions {
  */
 const lastVersionOfOldFence = { InitProducerId: 3, AddPartitionsToTxn: 1, EndTxn: 1 } as const
 
-const noPair: Pair = { producerId: -1n, producerEpoch: -1 }
+const noIdAndEpoch: ProducerIdAndEpoch = { producerId: -1n, producerEpoch: -1 }
 
 export class TransactionCoordinators {
   readonly #options: CoordinatorsOptions
@@ -109,7 +109,7 @@ export class TransactionCoordinators {
     }
     const refuse = (errorCode: number): ServedResponse<'InitProducerId'> => ({
       errorCode: codeOfFence(errorCode, version, lastVersionOfOldFence.InitProducerId),
-      ...noPair,
+      ...noIdAndEpoch,
     })
     if (transactionalId === '' || producerId < 0n !== producerEpoch < 0) return refuse(code.invalidRequest)
     const refusal = this.refusal(nodeId, transactionalId)
@@ -130,7 +130,7 @@ export class TransactionCoordinators {
       const errorCode = await this.#prepare(entry, decision.next)
       return refuse(errorCode === code.none ? code.concurrentTransactions : errorCode)
     }
-    if (decision.kind === 'response') return { errorCode: code.none, ...decision.pair }
+    if (decision.kind === 'response') return { errorCode: code.none, ...decision.idAndEpoch }
     const errorCode = await this.#write(entry, decision.next)
     if (errorCode !== code.none) return refuse(errorCode)
     const { producerId: bumpedId, producerEpoch: bumpedEpoch } = decision.next
@@ -143,7 +143,7 @@ export class TransactionCoordinators {
    */
   async addPartitions(
     nodeId: number,
-    request: Pair & { readonly transactionalId: string },
+    request: ProducerIdAndEpoch & { readonly transactionalId: string },
     added: readonly EnlistedPartition[],
     version: number,
   ): Promise<number> {
@@ -162,11 +162,11 @@ export class TransactionCoordinators {
     version: number,
   ): Promise<ServedResponse<'EndTxn'>> {
     const { transactionalId, committed } = request
-    if (transactionalId === '') return { errorCode: code.invalidRequest, ...noPair }
+    if (transactionalId === '') return { errorCode: code.invalidRequest, ...noIdAndEpoch }
     const refusal = this.refusal(nodeId, transactionalId)
-    if (refusal !== code.none) return { errorCode: refusal, ...noPair }
+    if (refusal !== code.none) return { errorCode: refusal, ...noIdAndEpoch }
     const entry = this.#find(transactionalId)
-    if (entry === undefined) return { errorCode: code.invalidProducerIdMapping, ...noPair }
+    if (entry === undefined) return { errorCode: code.invalidProducerIdMapping, ...noIdAndEpoch }
     const decision = decideEnd(entry.state, request, {
       committed,
       version,
@@ -176,10 +176,10 @@ export class TransactionCoordinators {
     })
     const errorCode = await this.#carryOut(entry, decision, (next) => this.#prepare(entry, next))
     if (errorCode !== code.none) {
-      return { errorCode: codeOfFence(errorCode, version, lastVersionOfOldFence.EndTxn), ...noPair }
+      return { errorCode: codeOfFence(errorCode, version, lastVersionOfOldFence.EndTxn), ...noIdAndEpoch }
     }
-    if (decision.kind === 'response') return { errorCode, ...decision.pair }
-    return { errorCode, ...(decision.kind === 'write' ? pairAfter(decision.next) : noPair) }
+    if (decision.kind === 'response') return { errorCode, ...decision.idAndEpoch }
+    return { errorCode, ...(decision.kind === 'write' ? idAndEpochAfter(decision.next) : noIdAndEpoch) }
   }
 
   describe(nodeId: number, transactionalId: string): ServedResponse<'DescribeTransactions'>['transactions'][number] {
@@ -231,12 +231,12 @@ export class TransactionCoordinators {
   }
 
   /** Answers a partition's leader whether the producer has an open transaction that includes the partition; 0 if so. */
-  verify(transactionalId: string, pair: Pair, at: EnlistedPartition): number {
+  verify(transactionalId: string, idAndEpoch: ProducerIdAndEpoch, at: EnlistedPartition): number {
     const entry = this.#find(transactionalId)
     if (entry === undefined) return code.invalidProducerIdMapping
     const { state } = entry
-    if (pair.producerId !== state.producerId) return code.invalidProducerIdMapping
-    if (pair.producerEpoch !== state.producerEpoch) return code.invalidProducerEpoch
+    if (idAndEpoch.producerId !== state.producerId) return code.invalidProducerIdMapping
+    if (idAndEpoch.producerEpoch !== state.producerEpoch) return code.invalidProducerEpoch
     if (isPrepared(state) || entry.writing !== undefined) return code.notEnoughReplicas
     return state.partitions.has(partitionKey(at)) ? code.none : code.invalidTransactionState
   }
@@ -249,7 +249,7 @@ export class TransactionCoordinators {
   }
 
   /** Adds an id whose last minted pair is the given one. */
-  assume(transactionalId: string, { producerId, producerEpoch }: Pair): void {
+  assume(transactionalId: string, { producerId, producerEpoch }: ProducerIdAndEpoch): void {
     if (this.#find(transactionalId) !== undefined) throw new Error(`'${transactionalId}' is known already`)
     const state = { ...freshState(producerId, maxTransactionTimeoutMs, this.#wallNow()), producerEpoch }
     this.#entries.set(transactionalId, entryOf(transactionalId, state))

@@ -55,7 +55,7 @@ export interface TransactionalState {
 }
 
 /** A producer id with its epoch, as a transaction coordinator hands them out. */
-export interface Pair {
+export interface ProducerIdAndEpoch {
   /** The id that the transaction coordinator has assigned to the producer. */
   readonly producerId: bigint
   /** The epoch of that producer id. Each epoch bump raises it. */
@@ -65,7 +65,7 @@ export interface Pair {
 export type CoordinatorDecision =
   | { readonly kind: 'refuse'; readonly errorCode: number }
   /** Answered without a new state. */
-  | { readonly kind: 'response'; readonly pair: Pair }
+  | { readonly kind: 'response'; readonly idAndEpoch: ProducerIdAndEpoch }
   /** The new state, to be written before the answer. */
   | { readonly kind: 'write'; readonly next: TransactionalState }
   /** A mint while a transaction is open: the transaction is aborted one epoch up, and the mint is answered 51. */
@@ -113,7 +113,7 @@ export function partitionKey({ topic, partition }: EnlistedPartition): string {
  */
 export function decideBump(
   current: TransactionalState,
-  expected: Pair | undefined,
+  expected: ProducerIdAndEpoch | undefined,
   context: {
     readonly timeoutMs: number
     readonly nowMs: number
@@ -133,14 +133,14 @@ export function decideBump(
     return { kind: 'fence', next: fencedState(current, context.transactionVersion, context.nowMs) }
   }
   const bumped = (
-    pair: Pair,
+    idAndEpoch: ProducerIdAndEpoch,
     lastProducerEpochNow: number,
     previousProducerId: bigint = current.previousProducerId,
   ): CoordinatorDecision => ({
     kind: 'write',
     next: {
       ...current,
-      ...pair,
+      ...idAndEpoch,
       previousProducerId,
       lastProducerEpoch: lastProducerEpochNow,
       state: 'Empty',
@@ -168,16 +168,16 @@ export function decideBump(
 /** AddPartitionsToTxn and AddOffsetsToTxn. */
 export function decideEnlist(
   current: TransactionalState,
-  pair: Pair,
+  idAndEpoch: ProducerIdAndEpoch,
   added: readonly EnlistedPartition[],
   nowMs: number,
 ): CoordinatorDecision {
-  if (pair.producerId !== current.producerId) return refused(code.invalidProducerIdMapping)
-  if (pair.producerEpoch !== current.producerEpoch) return refused(code.producerFenced)
+  if (idAndEpoch.producerId !== current.producerId) return refused(code.invalidProducerIdMapping)
+  if (idAndEpoch.producerEpoch !== current.producerEpoch) return refused(code.producerFenced)
   if (isPrepared(current)) return refused(code.concurrentTransactions)
   const isOngoing = current.state === 'Ongoing'
   if (isOngoing && added.every((one) => current.partitions.has(partitionKey(one)))) {
-    return { kind: 'response', pair }
+    return { kind: 'response', idAndEpoch }
   }
   const partitions = new Map(isOngoing ? current.partitions : [])
   for (const one of added) partitions.set(partitionKey(one), one)
@@ -202,30 +202,38 @@ interface EndRequest {
 }
 
 /** EndTxn of a client, by the version of its request. */
-export function decideEnd(current: TransactionalState, pair: Pair, end: EndRequest): CoordinatorDecision {
-  const decision = decideEndOnVersion2(current, pair, end)
+export function decideEnd(
+  current: TransactionalState,
+  idAndEpoch: ProducerIdAndEpoch,
+  end: EndRequest,
+): CoordinatorDecision {
+  const decision = decideEndOnVersion2(current, idAndEpoch, end)
   // EndTxn 5 needs a state that records of transaction version 0 cannot hold.
   const isWritable = end.version < bumpingEndTxn || end.transactionVersion > 0 || decision.kind !== 'write'
   return isWritable ? decision : refused(code.unsupportedVersion)
 }
 
-function decideEndOnVersion2(current: TransactionalState, pair: Pair, end: EndRequest): CoordinatorDecision {
+function decideEndOnVersion2(
+  current: TransactionalState,
+  idAndEpoch: ProducerIdAndEpoch,
+  end: EndRequest,
+): CoordinatorDecision {
   const bumps = end.version >= bumpingEndTxn
   const own = { producerId: current.producerId, producerEpoch: current.producerEpoch }
   const isRetryOfRotation =
     bumps &&
-    pair.producerId === current.previousProducerId &&
-    pair.producerEpoch === lastEpoch &&
+    idAndEpoch.producerId === current.previousProducerId &&
+    idAndEpoch.producerEpoch === lastEpoch &&
     current.producerEpoch === 0
-  if (pair.producerId !== current.producerId && !isRetryOfRotation) return refused(code.invalidProducerIdMapping)
-  const isRetry = isRetryOfRotation || (bumps && current.producerEpoch === pair.producerEpoch + 1)
-  const isEqual = pair.producerEpoch === current.producerEpoch
+  if (idAndEpoch.producerId !== current.producerId && !isRetryOfRotation) return refused(code.invalidProducerIdMapping)
+  const isRetry = isRetryOfRotation || (bumps && current.producerEpoch === idAndEpoch.producerEpoch + 1)
+  const isEqual = idAndEpoch.producerEpoch === current.producerEpoch
   const isValid = bumps ? validBumpingEpoch(current, isEqual, isRetry) : isEqual
   if (!isValid) return refused(code.producerFenced)
   const wanted = end.committed ? 'PrepareCommit' : 'PrepareAbort'
   const prepare = (): CoordinatorDecision => ({ kind: 'write', next: preparedState(current, wanted, bumps, end) })
   const invalid = refused(code.invalidTransactionState)
-  const responded: CoordinatorDecision = { kind: 'response', pair: own }
+  const responded: CoordinatorDecision = { kind: 'response', idAndEpoch: own }
   switch (current.state) {
     case 'Ongoing':
       return prepare()
@@ -278,7 +286,7 @@ export function completedState(current: TransactionalState, nowMs: number): Tran
 }
 
 /** The pair for the client's next transaction after a prepared one. */
-export function pairAfter(prepared: TransactionalState): Pair {
+export function idAndEpochAfter(prepared: TransactionalState): ProducerIdAndEpoch {
   if (prepared.nextProducerId !== undefined) return { producerId: prepared.nextProducerId, producerEpoch: 0 }
   return { producerId: prepared.producerId, producerEpoch: prepared.producerEpoch }
 }

@@ -33,13 +33,13 @@ test.each(['dead', 'living'])('that of a %s member is aborted after one lease an
 
 test('that of another id is reported once, and its id is not minted', async () => {
   const { entity, warnings } = await joinWatched('a')
-  const pair = await cluster.mint('tenants-2/a')
+  const idAndEpoch = await cluster.mint('tenants-2/a')
   hang('tenants-2/a')
   await clock.settle(entity.send(record('behind')))
   await clock.advance(4 * leaseMs)
   const ageMs = expect.closeTo(2 * leaseMs, -3)
   expect(warnings).toMatchObject([{ transactionalId: 'tenants-2/a', topic: 'orders', partition: 0, ageMs }])
-  expect(cluster.transactionalId('tenants-2/a')).toMatchObject(pair)
+  expect(cluster.transactionalId('tenants-2/a')).toMatchObject(idAndEpoch)
 })
 
 test('a transaction that is only long is left alone', async () => {

@@ -218,17 +218,17 @@ test('a topic with more partitions than shards is refused before any topic of th
   cluster.createTopic('wide', { partitions: 3 })
   write(0, ['a'])
   const topics = [{ topic: 'wide', partitions: [{ partition: 0, offset: 0n, metadata: null }] }]
-  const pair = { transactionalId: 'other', ...(await clock.settle(cluster.mint('other'))) }
-  await ask({ api: 'AddOffsetsToTxn', ...pair, ...group })
+  const idAndEpoch = { transactionalId: 'other', ...(await clock.settle(cluster.mint('other'))) }
+  await ask({ api: 'AddOffsetsToTxn', ...idAndEpoch, ...group })
   // An undecided offset delays the check of `wide`.
-  await ask({ api: 'TxnOffsetCommit', ...pair, ...group, topics })
+  await ask({ api: 'TxnOffsetCommit', ...idAndEpoch, ...group, topics })
   const read: unknown[] = []
   const { led } = lead('a', 1, async (shard) => {
     for await (const { messages } of shard.read(['in', 'wide'], group)) read.push(...messages)
   })
   const refusal = led.catch((error: unknown) => error)
   await clock.advance(2_000)
-  await ask({ api: 'EndTxn', ...pair, committed: false })
+  await ask({ api: 'EndTxn', ...idAndEpoch, committed: false })
   expect(await clock.settle(refusal)).toMatchObject({
     code: 'CONFIG',
     option: 'shards',

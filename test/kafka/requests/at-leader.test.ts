@@ -7,7 +7,7 @@ import { isDisplaced, landmarkOf, needsLandmark } from '../../../src/kafka/reque
 import type { FetchedBatch } from '../../../src/kafka/requests/record-types.js'
 import { leaderOf } from '../../../src/kafka/requests/source.js'
 import { unreachable } from '../../support/scripted-connection.js'
-import { metadataOf, node, pair, record, topicOf, world } from './support.js'
+import { idAndEpoch, metadataOf, node, record, topicOf, world } from './support.js'
 
 const place = { topic: 'jobs', partition: 1 }
 const listed = (offset: bigint, errorCode = 0) => ({
@@ -24,7 +24,7 @@ function batch(baseOffset: bigint, lastOffset: bigint, changes: Partial<FetchedB
     offset: baseOffset + BigInt(index),
   }))
   const usual = { partitionLeaderEpoch: 4, transactional: true, logAppendTime: true, maxTimestamp: 50n }
-  return { ...pair, ...usual, baseOffset, lastOffset, control: undefined, records, ...changes }
+  return { ...idAndEpoch, ...usual, baseOffset, lastOffset, control: undefined, records, ...changes }
 }
 
 describe('the next batch', () => {

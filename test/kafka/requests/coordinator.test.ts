@@ -4,11 +4,11 @@ import { coordinationError } from '../../../src/base/errors.js'
 import { transportError, Unanswered } from '../../../src/kafka/requests/failures.js'
 import { lost, unreachable } from '../../support/scripted-connection.js'
 import type { World } from './support.js'
-import { node, otherNode, pair, requestTimeoutMs, role, watched, world } from './support.js'
+import { idAndEpoch, node, otherNode, requestTimeoutMs, role, watched, world } from './support.js'
 
 const key = { keyType: 'transaction', key: role } as const
 const attempted = { operation: 'Write', resource: `transactional id '${role}'` }
-const identity = { transactionalId: role, ...pair }
+const identity = { transactionalId: role, ...idAndEpoch }
 
 function ask(cluster: World, deadline: { expiresAt: number; signal?: AbortSignal } = { expiresAt: 60_000 }) {
   return watched(

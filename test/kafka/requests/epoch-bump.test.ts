@@ -5,7 +5,7 @@ import type { TransactionDescription } from '../../../src/kafka/requests/api-tab
 import { bumpExpecting, LookupFailure } from '../../../src/kafka/requests/epoch-bump.js'
 import { Unanswered } from '../../../src/kafka/requests/failures.js'
 import { lost, unreachable } from '../../support/scripted-connection.js'
-import { node, otherNode, pair, requestTimeoutMs, role, watched, world } from './support.js'
+import { idAndEpoch, node, otherNode, requestTimeoutMs, role, watched, world } from './support.js'
 
 const deadline = { expiresAt: 60_000 }
 
@@ -18,7 +18,7 @@ function description(values: Partial<TransactionDescription> = {}): { transactio
         state: 'CompleteCommit',
         timeoutMs: 30_000,
         startTimeMs: -1n,
-        ...pair,
+        ...idAndEpoch,
         topics: [{ topic: 'jobs', partitions: [0, 2] }],
         ...values,
       },
@@ -33,7 +33,7 @@ describe('a plain mint', () => {
     const lock = await epochBumps.takeLock(role, 'challenge', deadline)
     const bumped = lock.bump(30_000, 5_000)
     expect(connection.of('InitProducerId')).toHaveLength(1)
-    expect(await bumped).toEqual({ kind: 'bumped', pair: { producerId: 7n, producerEpoch: 4 } })
+    expect(await bumped).toEqual({ kind: 'bumped', idAndEpoch: { producerId: 7n, producerEpoch: 4 } })
     expect(connection.of('InitProducerId')[0]).toMatchObject({
       node,
       channel: 'mint',
@@ -93,7 +93,7 @@ describe('a mint as a compare-and-swap', () => {
     const { connection, coordinators, runtime } = world()
     connection.next('InitProducerId', lost, { errorCode: 51, producerId: -1n, producerEpoch: -1 })
     connection.next('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })
-    const bumped = watched(bumpExpecting(coordinators, role, pair, 30_000, deadline))
+    const bumped = watched(bumpExpecting(coordinators, role, idAndEpoch, 30_000, deadline))
     await runtime.advance(200)
     expect(bumped.now().value).toEqual({ producerId: 7n, producerEpoch: 4 })
     expect(connection.of('InitProducerId').map(({ request }) => request.producerEpoch)).toEqual([3, 3, 3])
@@ -103,14 +103,14 @@ describe('a mint as a compare-and-swap', () => {
   test.each([47, 49, 90])('returns no pair on error %d: another producer bumped the epoch', async (errorCode) => {
     const { connection, coordinators } = world()
     connection.next('InitProducerId', { errorCode, producerId: -1n, producerEpoch: -1 })
-    expect(await bumpExpecting(coordinators, role, pair, 30_000, deadline)).toBeUndefined()
+    expect(await bumpExpecting(coordinators, role, idAndEpoch, 30_000, deadline)).toBeUndefined()
   })
 
   test('rejects with Unanswered if no response comes by the deadline', async () => {
     const { connection, coordinators, runtime } = world()
     connection.always('InitProducerId', 'silent')
     const bumped = watched(
-      bumpExpecting(coordinators, role, pair, 30_000, { expiresAt: runtime.monotonicNow() + 1_500 }),
+      bumpExpecting(coordinators, role, idAndEpoch, 30_000, { expiresAt: runtime.monotonicNow() + 1_500 }),
     )
     await runtime.advance(2_000)
     expect(bumped.now().error).toBeInstanceOf(Unanswered)
@@ -128,7 +128,7 @@ describe('a lookup', () => {
     expect(await epochBumps.describeTransaction(role, deadline)).toEqual({
       found: true,
       state: 'CompleteCommit',
-      ...pair,
+      ...idAndEpoch,
       partitions: ['jobs-0', 'jobs-2'],
       startTimeMs: -1n,
       sentAt,
@@ -198,7 +198,7 @@ describe('turns on the mint channel', () => {
 
   test('run only the next waiter’s prepare callback, when the current holder mints', async () => {
     const { connection, epochBumps, runtime } = world()
-    connection.always('InitProducerId', { errorCode: 0, ...pair })
+    connection.always('InitProducerId', { errorCode: 0, ...idAndEpoch })
     const prepared: string[] = []
     const wait = (name: string) => watched(epochBumps.takeLock(role, 'challenge', deadline, () => prepared.push(name)))
     const first = await epochBumps.takeLock(role, 'challenge', deadline, () => prepared.push('nobody is in front'))

@@ -5,7 +5,7 @@ import { plainBatch } from '../../../src/kafka/requests/plain-append.js'
 import { produceUntilResponse } from '../../../src/kafka/requests/produce.js'
 import { producerEpoch, refusalsOf, Transaction } from '../../../src/kafka/requests/transaction.js'
 import { type Failing, lost, unreachable } from '../../support/scripted-connection.js'
-import { addResponse, node, otherNode, pair, produceResponse, record, role, world } from './support.js'
+import { addResponse, idAndEpoch, node, otherNode, produceResponse, record, role, world } from './support.js'
 
 const timedOut: Failing = { fails: 'timeout', written: true }
 
@@ -148,7 +148,7 @@ describe('a limit', () => {
     const { cluster, connection, suspect } = limited(50_000)
     await suspect()
     connection.always('AddPartitionsToTxn', addResponse(0))
-    const epoch = producerEpoch(role, pair)
+    const epoch = producerEpoch(role, idAndEpoch)
     const entry = { topic: 'jobs', partition: 2, records: [record('a'), record('x'.repeat(64_000))] }
     const cause = { code: 'REFUSED', topic: 'jobs', partition: 2, kafkaCode: 10 }
     const message = expect.stringContaining("'orders' was aborted: Produce to jobs-2")

@@ -17,7 +17,7 @@ import { ScriptedConnection } from '../../support/scripted-connection.js'
 export const node: Node = { id: 1, host: 'one', port: 9092 }
 export const otherNode: Node = { id: 2, host: 'two', port: 9092 }
 export const role = 'orders'
-export const pair = { producerId: 7n, producerEpoch: 3 } as const
+export const idAndEpoch = { producerId: 7n, producerEpoch: 3 } as const
 export const requestTimeoutMs = 1_000
 
 export interface World extends Cluster {
@@ -128,7 +128,7 @@ export function coordinatorsResponse(codeOf: (key: string) => number = () => 0) 
 
 /** Every id has an open transaction under `pair`, but for what `changesOf` says. */
 export function describeResponse(changesOf: (id: string) => Partial<TransactionDescription> = () => ({})) {
-  const usual = { errorCode: 0, state: 'Ongoing', timeoutMs: 1, startTimeMs: 0n, topics: [], ...pair }
+  const usual = { errorCode: 0, state: 'Ongoing', timeoutMs: 1, startTimeMs: 0n, topics: [], ...idAndEpoch }
   return ({ request }: SeenRequest<'DescribeTransactions'>): ApiResponse<'DescribeTransactions'> => ({
     transactions: request.transactionalIds.map((id) => ({ ...usual, transactionalId: id, ...changesOf(id) })),
   })
@@ -137,7 +137,7 @@ export function describeResponse(changesOf: (id: string) => Partial<TransactionD
 /** Every partition knows one producer for each argument. By default that is `pair`, with two open records at offset 0. */
 export function producersResponse(...changes: readonly Partial<ActiveProducer>[]) {
   const producers = changes.map((one) => ({
-    ...pair,
+    ...idAndEpoch,
     lastSequence: 1,
     lastTimestamp: 5n,
     transactionStart: 0n,

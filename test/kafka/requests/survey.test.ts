@@ -8,10 +8,10 @@ import {
   addResponse,
   coordinatorsResponse,
   describeResponse,
+  idAndEpoch,
   metadataOf,
   node,
   otherNode,
-  pair,
   producersResponse,
   role,
   topicOf,
@@ -23,7 +23,11 @@ const badLogIn = { fails: 'authentication', written: false } as const
 const settings = (errorCode: number) => ({ errorCode, errorMessage: null, configs: new Map([['a', 'b']]) })
 const listing = (...ids: string[]) => ({
   errorCode: 0,
-  transactions: ids.map((transactionalId) => ({ transactionalId, producerId: pair.producerId, state: 'Ongoing' })),
+  transactions: ids.map((transactionalId) => ({
+    transactionalId,
+    producerId: idAndEpoch.producerId,
+    state: 'Ongoing',
+  })),
 })
 const manyIds = Array.from({ length: 1_001 }, (_, index) => `role-${index}`)
 
@@ -191,7 +195,7 @@ describe('lookups of many ids', () => {
       { kind: 'no-response', reason: expect.stringContaining('coordinator') },
       { kind: 'forbidden', ...permission },
       { kind: 'absent' },
-      { kind: 'responded', value: pair },
+      { kind: 'responded', value: idAndEpoch },
     ])
     const described = await describeTransactions(cluster, ids, deadline)
     expect(ids.map((id) => described.get(id))).toMatchObject([
@@ -202,7 +206,7 @@ describe('lookups of many ids', () => {
       { found: true },
     ])
     await expect(new SharedLookups(cluster).lookUp('denied', deadline)).rejects.toMatchObject(permission)
-    expect(await new SharedLookups(cluster).lookUp('homeless', deadline)).toMatchObject(pair)
+    expect(await new SharedLookups(cluster).lookUp('homeless', deadline)).toMatchObject(idAndEpoch)
   })
 
   test.each([
@@ -251,7 +255,7 @@ describe('lookups of many ids', () => {
 })
 
 describe('an open transaction', () => {
-  const open = { topic: 'jobs', partition: 1, producerId: pair.producerId, firstOffset: 0n, lastTimestamp: 5n }
+  const open = { topic: 'jobs', partition: 1, producerId: idAndEpoch.producerId, firstOffset: 0n, lastTimestamp: 5n }
 
   test('is found at every leader of the topics that may be read', async () => {
     const { connection, survey, deadline } = surveyed()
@@ -312,10 +316,10 @@ describe('an open transaction', () => {
   test('is ended by the abort of an empty transaction in all its partitions', async () => {
     const { cluster, connection, deadline } = surveyed()
     connection.next('AddPartitionsToTxn', addResponse(0)).next('EndTxn', { errorCode: 0 })
-    await abortHanging(cluster, role, pair, [open, { topic: 'jobs', partition: 3 }], deadline)
+    await abortHanging(cluster, role, idAndEpoch, [open, { topic: 'jobs', partition: 3 }], deadline)
     expect(connection.seen.slice(1)).toMatchObject([
       { request: { topics: [{ topic: 'jobs', partitions: [1, 3] }] } },
-      { request: { ...pair, committed: false } },
+      { request: { ...idAndEpoch, committed: false } },
     ])
   })
 })

@@ -14,11 +14,11 @@ import { lost, unreachable } from '../../support/scripted-connection.js'
 import {
   addResponse,
   describeResponse,
+  idAndEpoch,
   metadataOf,
   node,
   offsetCommitResponse,
   otherNode,
-  pair,
   produceResponse,
   producersResponse,
   record,
@@ -33,7 +33,7 @@ const offsets = {
   consumerGroupId: 'g',
   topics: [{ topic: 'input', partitions: [{ partition: 0, offset: 5n, metadata: null }] }],
 }
-const nextPair = { ...pair, producerEpoch: pair.producerEpoch + 1 }
+const nextIdAndEpoch = { ...idAndEpoch, producerEpoch: idAndEpoch.producerEpoch + 1 }
 
 /** Every request succeeds unless the test scripts another answer. Writes to `covered` topics look for lost markers. */
 function begin(...covered: string[]) {
@@ -42,13 +42,15 @@ function begin(...covered: string[]) {
   connection.always('AddPartitionsToTxn', addResponse(0)).always('Produce', produceResponse(0))
   connection.always('AddOffsetsToTxn', { errorCode: 0 }).always('TxnOffsetCommit', offsetCommitResponse(0))
   connection.always('EndTxn', { errorCode: 0 }).always('DescribeProducers', producersResponse())
-  connection.always('DescribeTransactions', describeResponse()).always('InitProducerId', { errorCode: 0, ...nextPair })
-  const epoch = producerEpoch(role, pair)
+  connection
+    .always('DescribeTransactions', describeResponse())
+    .always('InitProducerId', { errorCode: 0, ...nextIdAndEpoch })
+  const epoch = producerEpoch(role, idAndEpoch)
   const lastCommits = new Map<string, WritePosition>()
   const found: string[] = []
   const markers = new LostMarkers({
     cluster,
-    pair,
+    idAndEpoch,
     lastCommits,
     covers: (topic) => covered.includes(topic),
     found: ({ topic, partition }, offset) => {
@@ -270,7 +272,7 @@ describe('after a lost response', () => {
       node,
     }))
     await abortStrayTransaction(cluster, epoch, cluster.deadline(1))
-    const abort = { channel: 'work', request: { transactionalId: role, ...pair, committed: false } }
+    const abort = { channel: 'work', request: { transactionalId: role, ...idAndEpoch, committed: false } }
     expect(connection.of('EndTxn')).toMatchObject(Array.from({ length }, () => abort))
   })
 
@@ -280,9 +282,9 @@ describe('after a lost response', () => {
     await write([], [offsets, { ...offsets, consumerGroupId: 'h' }])
     await end(true)
     expect(connection.seen.slice(-3).map(({ request }) => request)).toMatchObject([
-      { ...nextPair, groupId: 'g' },
-      { ...nextPair, groupId: 'h' },
-      { ...nextPair, committed: false },
+      { ...nextIdAndEpoch, groupId: 'g' },
+      { ...nextIdAndEpoch, groupId: 'h' },
+      { ...nextIdAndEpoch, committed: false },
     ])
   })
 
@@ -294,8 +296,8 @@ describe('after a lost response', () => {
         'DescribeTransactions',
         describeResponse(() => changes),
       )
-      expect(await runtime.settle(raiseEpoch(cluster, role, pair, cluster.deadline(1)))).toBeUndefined()
-      await runtime.settle(fenceGroups(cluster, role, pair, ['g'], cluster.deadline(1)))
+      expect(await runtime.settle(raiseEpoch(cluster, role, idAndEpoch, cluster.deadline(1)))).toBeUndefined()
+      await runtime.settle(fenceGroups(cluster, role, idAndEpoch, ['g'], cluster.deadline(1)))
       expect(connection.order).toEqual(['DescribeTransactions', 'DescribeTransactions'])
     },
   )
@@ -339,7 +341,7 @@ describe('records that an earlier transaction left open', () => {
     ['have got their marker', {}, { lastSequence: 2, transactionStart: -1n }, 0],
   ])('are aborted only if their outcome is unknown: they %s', async (_, commit, producer, aborts) => {
     const { connection, write, lastCommits } = begin('my-jobs')
-    lastCommits.set('my-jobs-1', { ...pair, nextSequence: 2, ...commit })
+    lastCommits.set('my-jobs-1', { ...idAndEpoch, nextSequence: 2, ...commit })
     connection.next('DescribeProducers', producersResponse(producer))
     await write()
     expect(connection.of('EndTxn')).toHaveLength(aborts)

@@ -8,8 +8,8 @@ import { lost, unreachable } from '../../support/scripted-connection.js'
 import type { World } from './support.js'
 import {
   addResponse,
+  idAndEpoch,
   offsetCommitResponse,
-  pair,
   produceResponse,
   record,
   requestTimeoutMs,
@@ -27,7 +27,7 @@ const offsets = {
 
 function begin(): World & { epoch: ProducerEpoch; transaction: Transaction } {
   const cluster = world()
-  const epoch = producerEpoch(role, pair)
+  const epoch = producerEpoch(role, idAndEpoch)
   return { ...cluster, epoch, transaction: new Transaction(cluster, epoch) }
 }
 
@@ -55,7 +55,7 @@ describe('the order of requests (I11, add before produce)', () => {
     expect(await transaction.send([entry], deadline)).toEqual([[100n, 101n]])
     await transaction.end(true, deadline)
     expect(connection.order).toEqual(['AddPartitionsToTxn', 'Produce', 'EndTxn'])
-    expect(connection.of('EndTxn')[0]?.request).toMatchObject({ ...pair, transactionalId: role, committed: true })
+    expect(connection.of('EndTxn')[0]?.request).toMatchObject({ ...idAndEpoch, transactionalId: role, committed: true })
   })
 
   test('on error 51, AddPartitionsToTxn is retried eight times at once, then with backoff, and Produce waits', async () => {
@@ -399,7 +399,16 @@ describe('Produce (I9, unknown outcome)', () => {
 describe('a write that may still arrive (I9, unknown outcome)', () => {
   const lookup = (producerEpoch: number, state = 'Ongoing'): ApiResponse<'DescribeTransactions'> => ({
     transactions: [
-      { errorCode: 0, transactionalId: role, state, timeoutMs: 1, startTimeMs: 0n, ...pair, producerEpoch, topics: [] },
+      {
+        errorCode: 0,
+        transactionalId: role,
+        state,
+        timeoutMs: 1,
+        startTimeMs: 0n,
+        ...idAndEpoch,
+        producerEpoch,
+        topics: [],
+      },
     ],
   })
 
@@ -414,17 +423,17 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
 
   test('is aborted by one conditional mint, and not by EndTxn even if that mint is lost', async () => {
     const { connection, runtime, transaction } = await withoutResponse()
-    connection.always('DescribeTransactions', lookup(pair.producerEpoch)).always('InitProducerId', lost)
+    connection.always('DescribeTransactions', lookup(idAndEpoch.producerEpoch)).always('InitProducerId', lost)
     const ended = watched(transaction.end(false, deadline))
     await runtime.advance(10_000)
     expect(ended.now().state).toBe('fulfilled')
-    expect(connection.of('InitProducerId').map(({ request }) => request)).toMatchObject([pair])
+    expect(connection.of('InitProducerId').map(({ request }) => request)).toMatchObject([idAndEpoch])
     expect(connection.of('EndTxn')).toEqual([])
   })
 
   test("causes no epoch bump after a takeover, which would abort the successor's transaction", async () => {
     const { connection, transaction } = await withoutResponse()
-    connection.next('DescribeTransactions', lookup(pair.producerEpoch + 2))
+    connection.next('DescribeTransactions', lookup(idAndEpoch.producerEpoch + 2))
     expect(reasonOf(await failed(transaction.end(false, deadline)))).toEqual({ kind: 'fenced' })
     expect(connection.of('InitProducerId')).toEqual([])
   })
@@ -434,7 +443,7 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
     ['was refused by a former coordinator', { errorCode: 16, producerId: -1n, producerEpoch: -1 }],
   ] as const)('is aborted after another lookup if the mint %s', async (_, first) => {
     const { connection, runtime, transaction } = await withoutResponse()
-    connection.always('DescribeTransactions', lookup(pair.producerEpoch))
+    connection.always('DescribeTransactions', lookup(idAndEpoch.producerEpoch))
     connection.next('InitProducerId', first, { errorCode: 51, producerId: -1n, producerEpoch: -1 })
     const ended = watched(transaction.end(false, deadline))
     await runtime.advance(10_000)
@@ -444,7 +453,11 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
 
   test('does not mistake the epoch bump of its own refused mint for a takeover', async () => {
     const { connection, runtime, transaction } = await withoutResponse()
-    connection.next('DescribeTransactions', lookup(pair.producerEpoch), lookup(pair.producerEpoch + 1, 'CompleteAbort'))
+    connection.next(
+      'DescribeTransactions',
+      lookup(idAndEpoch.producerEpoch),
+      lookup(idAndEpoch.producerEpoch + 1, 'CompleteAbort'),
+    )
     connection.next('InitProducerId', { errorCode: 16, producerId: -1n, producerEpoch: -1 })
     const ended = watched(transaction.end(false, deadline))
     await runtime.advance(10_000)
@@ -454,8 +467,8 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
 
   test('causes no epoch bump if a takeover happens during a slow lookup', async () => {
     const { connection, runtime, transaction } = await withoutResponse()
-    const slow = () => sleep(runtime, 900).then(() => lookup(pair.producerEpoch))
-    connection.next('DescribeTransactions', slow, lookup(pair.producerEpoch + 2))
+    const slow = () => sleep(runtime, 900).then(() => lookup(idAndEpoch.producerEpoch))
+    connection.next('DescribeTransactions', slow, lookup(idAndEpoch.producerEpoch + 2))
     connection.always('InitProducerId', { errorCode: 51, producerId: -1n, producerEpoch: -1 })
     const ended = failed(transaction.end(false, deadline)).catch(() => undefined)
     await runtime.advance(10_000)
@@ -465,7 +478,7 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
 
   test('is aborted even if every lookup is slow', async () => {
     const { connection, runtime, transaction } = await withoutResponse()
-    connection.always('DescribeTransactions', () => sleep(runtime, 900).then(() => lookup(pair.producerEpoch)))
+    connection.always('DescribeTransactions', () => sleep(runtime, 900).then(() => lookup(idAndEpoch.producerEpoch)))
     connection.always('InitProducerId', { errorCode: 51, producerId: -1n, producerEpoch: -1 })
     const ended = watched(transaction.end(false, deadline))
     await runtime.advance(10_000)

@@ -69,8 +69,11 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
   async function bump(): Promise<{ transactionalId: string; producerId: bigint; producerEpoch: number }> {
     const find: ApiRequest<'FindCoordinator'> = { api: 'FindCoordinator', keyType: 'transaction', key: role }
     transactionCoordinator = (await ready(() => send(find), errorCode)).node
-    const pair = { producerId: -1n, producerEpoch: -1, transactionTimeoutMs: 30_000 }
-    const bumped = await ready(() => send({ api: 'InitProducerId', transactionalId: role, ...pair }, 'mint'), errorCode)
+    const idAndEpoch = { producerId: -1n, producerEpoch: -1, transactionTimeoutMs: 30_000 }
+    const bumped = await ready(
+      () => send({ api: 'InitProducerId', transactionalId: role, ...idAndEpoch }, 'mint'),
+      errorCode,
+    )
     expect(bumped.errorCode).toBe(0)
     return { transactionalId: role, producerId: bumped.producerId, producerEpoch: bumped.producerEpoch }
   }
@@ -252,7 +255,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
       [start + 1n, null, null, [['h', 'x']]],
     ])
     const [marker] = batches[1] === undefined ? ((await fetch(start + 2n)).partitions[0]?.batches ?? []) : [batches[1]]
-    expect(marker).toMatchObject({ control: 'commit', records: [], lastOffset: start + 2n, ...pairOf(identity) })
+    expect(marker).toMatchObject({ control: 'commit', records: [], lastOffset: start + 2n, ...idAndEpochOf(identity) })
 
     const admin = kafkaAt(cluster().bootstrap).admin()
     await admin.connect()
@@ -272,7 +275,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     for (const [index, committed] of [false, true].entries()) {
       expect(firstError(await ready(() => send(add), firstError))).toBe(0)
       const records = [{ key: null, value: Buffer.from('x'), headers: [], timestamp: 0n }]
-      const batch = { ...pairOf(identity), baseSequence: index, transactional: true, records }
+      const batch = { ...idAndEpochOf(identity), baseSequence: index, transactional: true, records }
       const topics = [{ topic, partitions: [{ partition: 0, batch }] }]
       const produced = await send({ api: 'Produce', transactionalId: role, timeoutMs: 5000, topics })
       expect(produced.topics[0]?.partitions[0]?.errorCode).toBe(0)
@@ -352,7 +355,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
   })
 })
 
-function pairOf(identity: { producerId: bigint; producerEpoch: number }): {
+function idAndEpochOf(identity: { producerId: bigint; producerEpoch: number }): {
   producerId: bigint
   producerEpoch: number
 } {

@@ -40,7 +40,9 @@ function staleRecords(records: readonly RawRecord[]): readonly RawRecord[] {
 describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   discardMembersAfterEach()
 
-  async function pairOf(role: string): Promise<{ readonly id: bigint; readonly epoch: number; readonly text: string }> {
+  async function idAndEpochOf(
+    role: string,
+  ): Promise<{ readonly id: bigint; readonly epoch: number; readonly text: string }> {
     const { producerId, producerEpoch } = await describeRoles(cluster().bootstrap, role)
     return { id: producerId, epoch: producerEpoch, text: `${producerId}:${producerEpoch}` }
   }
@@ -60,7 +62,7 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
     await seenWaiting(by, role, member.memberId, (status) =>
       expect(status).toMatchObject({ holder, token, authority: 'current' }),
     )
-    expect((await pairOf(leading.role)).text).toBe(leading.token)
+    expect((await idAndEpochOf(leading.role)).text).toBe(leading.token)
   }
 
   async function stage(): Promise<{ role: string; topic: string; members: readonly [Member, Member] }> {
@@ -82,13 +84,13 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
     let standby = awake.acquire(role)
     await seenBehind(leading, awake, asleep)
     const codes: string[] = []
-    let pair = await pairOf(role)
+    let pair = await idAndEpochOf(role)
     for (let round = 0; round < times; round++) {
       const slept = leading
       await stopBetweenTransactions(asleep, role)
       leading = await standby
       await awake.call({ do: 'send', role, record: oneRecord(topic, `${round}`) })
-      const bumped = await pairOf(role)
+      const bumped = await idAndEpochOf(role)
       expect({ id: bumped.id, epoch: bumped.epoch }).toEqual({ id: pair.id, epoch: pair.epoch + 1 })
       expect(bumped.text).toBe(leading.token)
 
@@ -141,14 +143,14 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
     await seenBehind(leading, awake, asleep)
     const wokenAt: { readonly member: Member; readonly term: string; readonly at: number }[] = []
     const bumps: number[] = []
-    let pair = await pairOf(role)
+    let pair = await idAndEpochOf(role)
     for (let round = 0; round < times; round++) {
       const slept = leading
       for (let seen = 0; seen < 10; seen++) await asleep.child.next('wrote')
       asleep.child.stop()
       leading = (await awake.child.next('leading')) as ChildEvent & TermText
       for (let seen = 0; seen < 10; seen++) await awake.child.next('wrote')
-      const bumped = await pairOf(role)
+      const bumped = await idAndEpochOf(role)
       expect(bumped.text).toBe(leading.token)
       bumps.push(bumped.id === pair.id ? bumped.epoch - pair.epoch : Number.NaN)
 
@@ -242,7 +244,7 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
         ['committed unheard', 'committed'],
         ['of the successor', 'committed'],
       ])
-      expect((await pairOf(role)).text).toBe(next.token)
+      expect((await idAndEpochOf(role)).text).toBe(next.token)
       await asleep.end()
       await awake.end()
     } finally {
@@ -272,7 +274,7 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
       first.child.stop()
       leader.child.stop()
       leading = (await second.child.next('leading')) as ChildEvent & TermText
-      const bumped = await pairOf(role)
+      const bumped = await idAndEpochOf(role)
       expect(bumped.text).toBe(leading.token)
       first.child.continue()
       await seenBehind(leading, first, first)

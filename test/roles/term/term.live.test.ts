@@ -24,7 +24,7 @@ async function leaseRecords(bootstrap: readonly string[], topic: string, role: s
   })
 }
 
-const batchPair = ({ producerId, producerEpoch }: RawRecord): string => `${producerId}:${producerEpoch}`
+const batchIdAndEpoch = ({ producerId, producerEpoch }: RawRecord): string => `${producerId}:${producerEpoch}`
 
 describeWithKafka('a term', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   discardMembersAfterEach()
@@ -53,12 +53,12 @@ describeWithKafka('a term', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       expect({
         member,
         claimed: claimed.toString(),
-        pair: batchPair(lease),
+        idAndEpoch: batchIdAndEpoch(lease),
         transactional: lease.transactional,
       }).toEqual({
         member: 'leader',
         claimed: token,
-        pair: token,
+        idAndEpoch: token,
         transactional: true,
       })
       // The first lease of a term is its number; every later one carries it.
@@ -73,7 +73,7 @@ describeWithKafka('a term', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     })
     for (const record of written) {
       const stamps = ['mandate-role', 'mandate-term', 'mandate-token'].map((name) => headerText(record, name))
-      expect([...stamps, batchPair(record)]).toEqual([role, term, token, token])
+      expect([...stamps, batchIdAndEpoch(record)]).toEqual([role, term, token, token])
     }
 
     for (const member of [leader, onlooker]) {
@@ -111,7 +111,7 @@ describeWithKafka('a term', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     const last = (await leaseRecords(bootstrap, '__coordination_state', role)).at(-1)
     expect(last !== undefined && isTombstone(last.value)).toBe(true)
     // The tombstone is written under the sealed pair: the token was dead before it.
-    expect(last === undefined ? undefined : batchPair(last)).not.toBe(token)
+    expect(last === undefined ? undefined : batchIdAndEpoch(last)).not.toBe(token)
 
     const next = await leader.acquire(role)
     expect(BigInt(next.term)).toBeGreaterThan(BigInt(term))

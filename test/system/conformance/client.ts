@@ -18,19 +18,19 @@ import type { Compression, ProducedRecord } from '../../../src/kafka/requests/re
 import { freshName } from '../../support/kafka-suites.js'
 import type { Target } from './target.js'
 
-export interface Pair {
+export interface ProducerIdAndEpoch {
   readonly producerId: bigint
   readonly producerEpoch: number
 }
 
-export interface Bumped extends Pair {
+export interface Bumped extends ProducerIdAndEpoch {
   readonly errorCode: number
 }
 
 type ProducedPartition = ApiResponse<'Produce'>['topics'][number]['partitions'][number]
 type FetchedPartition = ApiResponse<'Fetch'>['partitions'][number]
 
-export const noPair: Pair = { producerId: -1n, producerEpoch: -1 }
+export const noIdAndEpoch: ProducerIdAndEpoch = { producerId: -1n, producerEpoch: -1 }
 
 /** What passes by itself: a coordinator or a leader that is on its way, a transaction whose markers are. */
 const passing: ReadonlySet<number> = new Set([3, 5, 6, 14, 15, 16, 51, 78])
@@ -246,33 +246,37 @@ export class ContractClient {
   /** InitProducerId, once. */
   async bump(
     transactionalId: string,
-    expected: Pair = noPair,
+    expected: ProducerIdAndEpoch = noIdAndEpoch,
     options: { readonly timeoutMs?: number; readonly node?: Node } = {},
   ): Promise<Bumped> {
     const node = options.node ?? (await this.coordinator(transactionalId))
     const { timeoutMs: transactionTimeoutMs = transactionMs } = options
     const { errorCode, producerId, producerEpoch } = await this.send(
       node,
-      { api: 'InitProducerId', transactionalId, transactionTimeoutMs, ...pairOf(expected) },
+      { api: 'InitProducerId', transactionalId, transactionTimeoutMs, ...idAndEpochOf(expected) },
       'mint',
     )
     return { errorCode, producerId, producerEpoch }
   }
 
   /** InitProducerId, until it is not put off; must succeed. */
-  async bumped(transactionalId: string, expected: Pair = noPair, timeoutMs: number = transactionMs): Promise<Pair> {
+  async bumped(
+    transactionalId: string,
+    expected: ProducerIdAndEpoch = noIdAndEpoch,
+    timeoutMs: number = transactionMs,
+  ): Promise<ProducerIdAndEpoch> {
     const response = await this.settled(
       () => this.bump(transactionalId, expected, { timeoutMs }),
       ({ errorCode }) => errorCode,
     )
     expect(response).toMatchObject({ errorCode: 0 })
-    return pairOf(response)
+    return idAndEpochOf(response)
   }
 
   /** AddPartitionsToTxn, once; the codes in the order of the partitions. */
   async addPartitions(
     transactionalId: string,
-    pair: Pair,
+    idAndEpoch: ProducerIdAndEpoch,
     topics: readonly string[],
     options: { readonly node?: Node; readonly partition?: number } = {},
   ): Promise<readonly number[]> {
@@ -281,7 +285,7 @@ export class ContractClient {
     const { topics: responded } = await this.send(node, {
       api: 'AddPartitionsToTxn',
       transactionalId,
-      ...pairOf(pair),
+      ...idAndEpochOf(idAndEpoch),
       topics: topics.map((topic) => ({ topic, partitions: [partition] })),
     })
     // Kafka answers topics in any order.
@@ -291,22 +295,23 @@ export class ContractClient {
   }
 
   /** AddPartitionsToTxn of one partition, until it is not put off; must succeed. */
-  async begin(transactionalId: string, pair: Pair, topic: string): Promise<void> {
+  async begin(transactionalId: string, idAndEpoch: ProducerIdAndEpoch, topic: string): Promise<void> {
     const codes = await this.settled(
-      () => this.addPartitions(transactionalId, pair, [topic]),
+      () => this.addPartitions(transactionalId, idAndEpoch, [topic]),
       ([errorCode = 0]) => errorCode,
     )
     expect(codes).toEqual([0])
   }
 
-  async addOffsets(transactionalId: string, pair: Pair, groupId: string): Promise<number> {
+  async addOffsets(transactionalId: string, idAndEpoch: ProducerIdAndEpoch, groupId: string): Promise<number> {
     const node = await this.coordinator(transactionalId)
-    return (await this.send(node, { api: 'AddOffsetsToTxn', transactionalId, ...pairOf(pair), groupId })).errorCode
+    return (await this.send(node, { api: 'AddOffsetsToTxn', transactionalId, ...idAndEpochOf(idAndEpoch), groupId }))
+      .errorCode
   }
 
   async commitOffset(
     transactionalId: string,
-    pair: Pair,
+    idAndEpoch: ProducerIdAndEpoch,
     groupId: string,
     topic: string,
     offset: bigint,
@@ -316,7 +321,7 @@ export class ContractClient {
     const { topics } = await this.send(node, {
       api: 'TxnOffsetCommit',
       transactionalId,
-      ...pairOf(pair),
+      ...idAndEpochOf(idAndEpoch),
       groupId,
       topics: [{ topic, partitions: [{ partition: 0, offset, metadata: 'noted' }] }],
     })
@@ -329,18 +334,18 @@ export class ContractClient {
     records: readonly (string | Partial<ProducedRecord>)[],
     options: {
       readonly transactionalId?: string | null
-      readonly pair?: Pair
+      readonly idAndEpoch?: ProducerIdAndEpoch
       readonly baseSequence?: number
       readonly transactional?: boolean
       readonly compression?: Compression
       readonly node?: Node
     } = {},
   ): Promise<ProducedPartition> {
-    const { transactionalId = null, pair = noPair } = options
-    const { baseSequence = pair.producerId < 0n ? -1 : 0, transactional = transactionalId !== null } = options
+    const { transactionalId = null, idAndEpoch = noIdAndEpoch } = options
+    const { baseSequence = idAndEpoch.producerId < 0n ? -1 : 0, transactional = transactionalId !== null } = options
     const node = options.node ?? (await this.leader(topic))
     const batch = {
-      ...pairOf(pair),
+      ...idAndEpochOf(idAndEpoch),
       baseSequence,
       transactional,
       compression: options.compression,
@@ -358,12 +363,12 @@ export class ContractClient {
   /** Produce within a transaction that was begun; must succeed, and answers the offset of the first record. */
   async write(
     transactionalId: string,
-    pair: Pair,
+    idAndEpoch: ProducerIdAndEpoch,
     topic: string,
     values: readonly string[],
     baseSequence: number = 0,
   ): Promise<bigint> {
-    const response = await this.produce(topic, values, { transactionalId, pair, baseSequence })
+    const response = await this.produce(topic, values, { transactionalId, idAndEpoch, baseSequence })
     expect(response).toMatchObject({ errorCode: 0 })
     return response.baseOffset
   }
@@ -371,17 +376,17 @@ export class ContractClient {
   /** EndTxn, once. */
   async endTransaction(
     transactionalId: string,
-    pair: Pair,
+    idAndEpoch: ProducerIdAndEpoch,
     committed: boolean,
     options: { readonly node?: Node } = {},
   ): Promise<number> {
     const node = options.node ?? (await this.coordinator(transactionalId))
-    return (await this.send(node, { api: 'EndTxn', transactionalId, ...pairOf(pair), committed })).errorCode
+    return (await this.send(node, { api: 'EndTxn', transactionalId, ...idAndEpochOf(idAndEpoch), committed })).errorCode
   }
 
   /** EndTxn, until the transaction has its markers; must succeed. */
-  async ended(transactionalId: string, pair: Pair, committed: boolean): Promise<void> {
-    expect(await this.endTransaction(transactionalId, pair, committed)).toBe(0)
+  async ended(transactionalId: string, idAndEpoch: ProducerIdAndEpoch, committed: boolean): Promise<void> {
+    expect(await this.endTransaction(transactionalId, idAndEpoch, committed)).toBe(0)
     await this.finished(transactionalId)
   }
 
@@ -449,11 +454,11 @@ export function only<T>(entries: readonly T[]): T {
   return entry
 }
 
-export function pairOf({ producerId, producerEpoch }: Pair): Pair {
+export function idAndEpochOf({ producerId, producerEpoch }: ProducerIdAndEpoch): ProducerIdAndEpoch {
   return { producerId, producerEpoch }
 }
 
 /** The pair of the next epoch, or of a further one. */
-export function later({ producerId, producerEpoch }: Pair, by: number = 1): Pair {
+export function later({ producerId, producerEpoch }: ProducerIdAndEpoch, by: number = 1): ProducerIdAndEpoch {
   return { producerId, producerEpoch: producerEpoch + by }
 }

@@ -61,8 +61,8 @@ export const differences: readonly Difference[] = [
       where: ({ transactionVersion, kafka }) => transactionVersion === 0 && (kafka === undefined || kafka >= 4),
       ask: async (client) => {
         const id = freshName('id')
-        const pair = await client.bumped(id)
-        const request = { api: 'EndTxn', transactionalId: id, ...pair, committed: false } as const
+        const idAndEpoch = await client.bumped(id)
+        const request = { api: 'EndTxn', transactionalId: id, ...idAndEpoch, committed: false } as const
         const { errorCode } = await client.target.other.ask(await client.coordinator(id), request, 5)
         expect(errorCode).toBe(35)
         const codes: number[] = []

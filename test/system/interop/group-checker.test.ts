@@ -22,8 +22,8 @@ interface Doctored {
   observations: Observation[]
 }
 
-function record(offset: number, pair: string, value: object, at: number): RawRecord {
-  const [producerId = '', epoch = ''] = pair.split(':')
+function record(offset: number, idAndEpoch: string, value: object, at: number): RawRecord {
+  const [producerId = '', epoch = ''] = idAndEpoch.split(':')
   return {
     topic: 'commands',
     partition: 0,
@@ -49,8 +49,8 @@ function run(): Doctored {
     made.leases.push({ offset: term, token, member, term, raw })
     for (let n = 1; n <= perTerm; n++) {
       const written = { member, token, n }
-      const pair = rises ? `7:${5 + n}` : token
-      made.commands.push(record(made.commands.length * 2, pair, written, at + n * 10))
+      const idAndEpoch = rises ? `7:${5 + n}` : token
+      made.commands.push(record(made.commands.length * 2, idAndEpoch, written, at + n * 10))
       made.told.push(written)
     }
     const authority = rises ? 'unknown' : 'current'

@@ -32,7 +32,7 @@ export interface GroupRun {
 
 interface Command extends Written {
   readonly offset: bigint
-  readonly pair: string
+  readonly idAndEpoch: string
   readonly at: bigint
 }
 
@@ -44,7 +44,7 @@ export function violationsOf(run: GroupRun): readonly string[] {
     ...unguarded(run.commands),
     ...termsThatFall(order),
     ...olderAfterNewer(commands, order),
-    ...underAnotherPair(commands, order, run.ours),
+    ...underAnotherEpoch(commands, order, run.ours),
     ...brokenCounts(commands),
     ...toldOtherwise(commands, run.told),
     ...falselySuperseded(commands, run),
@@ -59,7 +59,7 @@ function committedCommands(records: readonly RawRecord[]): readonly Command[] {
     .filter(({ outcome }) => outcome === 'committed')
     .map(({ offset, value, producerId, producerEpoch, timestamp }) => {
       const written: Written = JSON.parse(String(value))
-      return { ...written, offset, pair: `${producerId}:${producerEpoch}`, at: timestamp }
+      return { ...written, offset, idAndEpoch: `${producerId}:${producerEpoch}`, at: timestamp }
     })
 }
 
@@ -99,17 +99,17 @@ function olderAfterNewer(commands: readonly Command[], order: Order): readonly s
  * Ours are written under the token itself; others' under their token's producer id, at an epoch from the minted one to below that of
  * the next token: from there on it is the successor's pair.
  */
-function underAnotherPair(commands: readonly Command[], order: Order, ours: ReadonlySet<string>): readonly string[] {
+function underAnotherEpoch(commands: readonly Command[], order: Order, ours: ReadonlySet<string>): readonly string[] {
   return commands.flatMap((command) => {
-    if (command.pair === command.token) return []
-    const [bumped, used] = [pairOf(command.token), pairOf(command.pair)]
+    if (command.idAndEpoch === command.token) return []
+    const [bumped, used] = [idAndEpochOf(command.token), idAndEpochOf(command.idAndEpoch)]
     const next = order[order.findIndex(({ token }) => token === command.token) + 1]
-    const end = next === undefined ? undefined : pairOf(next.token)
+    const end = next === undefined ? undefined : idAndEpochOf(next.token)
     const isAbove = used.producerId === bumped.producerId && used.epoch > bumped.epoch
     const isBelowNext = end === undefined || end.producerId !== used.producerId || used.epoch < end.epoch
     return isAbove && isBelowNext && !ours.has(command.member)
       ? []
-      : [`${named(command)} was written under ${command.pair}; the next token is ${next?.token ?? 'not there'}`]
+      : [`${named(command)} was written under ${command.idAndEpoch}; the next token is ${next?.token ?? 'not there'}`]
   })
 }
 
@@ -161,7 +161,7 @@ function falselyCurrent({ role, observations }: GroupRun): readonly string[] {
   })
 }
 
-function pairOf(text: string): { readonly producerId: bigint; readonly epoch: number } {
+function idAndEpochOf(text: string): { readonly producerId: bigint; readonly epoch: number } {
   const [producerId = '', epoch = ''] = text.split(':')
   return { producerId: BigInt(producerId), epoch: Number(epoch) }
 }

@@ -20,7 +20,7 @@ import {
 import {
   type Bounds,
   type HeldTerm,
-  isPair,
+  isIdAndEpoch,
   msAt,
   type Process,
   selfOf,
@@ -93,7 +93,7 @@ export class Checks {
       }
     }
     const newest = leaseEntryOf(settled, () => true)
-    if (newest?.record.kind === 'lease' && isPair(newest.record.lease.token, coordinator)) {
+    if (newest?.record.kind === 'lease' && isIdAndEpoch(newest.record.lease.token, coordinator)) {
       const endsAt = (log.ticks[newest.batch] ?? 0) + this.#bounds.leaseTicks
       if (tick < endsAt) {
         breaches.push(
@@ -107,7 +107,7 @@ export class Checks {
         breaches.push(`${memberId} deposes ${other.memberId} before the end of the lease that this one counts itself`)
       }
       const isFresh = (other.phase.at === 'bumped' || other.phase.at === 'winning') && !other.wasLate
-      const isCurrent = isFresh && isPair(other.phase.token, coordinator)
+      const isCurrent = isFresh && isIdAndEpoch(other.phase.token, coordinator)
       if (isCurrent && process.stranger === undefined) {
         breaches.push(`${memberId} mints over the mint that ${other.memberId} made in this tick`)
       }
@@ -225,7 +225,7 @@ export class Checks {
   /** A leader reads that its term is over: it must be. */
   loss(world: World, process: Process, { token }: HeldTerm, kind: 'fenced' | 'superseded'): readonly string[] {
     if (kind === 'superseded') return this.superseded(world, process)
-    return isPair(token, world.coordinator) ? [`${process.memberId} reads of a successor, and there is none`] : []
+    return isIdAndEpoch(token, world.coordinator) ? [`${process.memberId} reads of a successor, and there is none`] : []
   }
 
   /** What each reader knows: the truth about what it has read. `index` names the one place that changed; undefined = any. */
@@ -281,7 +281,7 @@ function othersOf({ places }: World, index: number): readonly Process[] {
 /** The term of a process whose token is the coordinator's newest. */
 function heldBy({ phase }: Process, { coordinator }: World): HeldTerm | undefined {
   if (phase.at !== 'leading' && phase.at !== 'renewing') return undefined
-  return isPair(phase.term.token, coordinator) ? phase.term : undefined
+  return isIdAndEpoch(phase.term.token, coordinator) ? phase.term : undefined
 }
 
 function isReadable(settled: readonly Settled[], { lastLease }: HeldTerm): boolean {

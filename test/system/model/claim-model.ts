@@ -18,17 +18,17 @@ import { judgements, newestSeen, ownersSeen, settledAt } from './claim-reader.js
 import { decidedOffsets, trueOwner } from './claim-truth.js'
 import type { ClaimBounds, Claimer, ClaimWorld } from './claim-world.js'
 import { entityKey, fleet } from './claim-world.js'
-import type { Log, Pair } from './world.js'
+import type { Log, ProducerIdAndEpoch } from './world.js'
 import { appended } from './world.js'
 
 export function claimModel({ members: count, ...budget }: ClaimBounds): Model<ClaimWorld> {
   let log: Log = { batches: [], ticks: [], end: 0n, text: '' }
   const ids = ['a', 'b', 'c'].slice(0, count).map(parseMemberId)
   const joined = ids.map((id, index): Claimer => {
-    const pair = { producerId: BigInt(index + 1), producerEpoch: 0 }
+    const idAndEpoch = { producerId: BigInt(index + 1), producerEpoch: 0 }
     const session = log.end
-    log = written(written(log, pair, [memberRow(id)]), pair, 'commit')
-    return { id, pair, transaction: 'none', ownEpoch: 0, session, phase: { at: 'idle' }, read: 0 }
+    log = written(written(log, idAndEpoch, [memberRow(id)]), idAndEpoch, 'commit')
+    return { id, idAndEpoch, transaction: 'none', ownEpoch: 0, session, phase: { at: 'idle' }, read: 0 }
   })
   const members = joined.map((member) => ({ ...member, read: log.batches.length }))
   return { initial: { log, members, budget }, next: stepsOf, key: keyOf }
@@ -45,10 +45,10 @@ function stepsOf(world: ClaimWorld): readonly Step<ClaimWorld>[] {
 
 /** The marker of a transaction that was decided comes at some time. */
 function coordinate(world: ClaimWorld, index: number, member: Claimer): readonly Step<ClaimWorld>[] {
-  const { transaction, pair, id } = member
+  const { transaction, idAndEpoch, id } = member
   if (transaction !== 'committing' && transaction !== 'aborting') return []
   const marker = transaction === 'committing' ? 'commit' : 'abort'
-  const log = written(world.log, pair, marker)
+  const log = written(world.log, idAndEpoch, marker)
   return [
     checked(replaced({ ...world, log }, index, { ...member, transaction: 'none' }), `the ${marker} marker of ${id}`),
   ]
@@ -56,23 +56,23 @@ function coordinate(world: ClaimWorld, index: number, member: Claimer): readonly
 
 function act(world: ClaimWorld, index: number, member: Claimer): readonly Step<ClaimWorld>[] {
   const { log } = world
-  const { id, phase, transaction, session, pair, read } = member
+  const { id, phase, transaction, session, idAndEpoch, read } = member
   const to = (change: Partial<Claimer>, from: ClaimWorld = world) => replaced(from, index, { ...member, ...change })
-  const isFenced = member.ownEpoch !== pair.producerEpoch
+  const isFenced = member.ownEpoch !== idAndEpoch.producerEpoch
   switch (phase.at) {
     case 'idle': {
       const vacant = ownersSeen(log, read).find(({ seen }) => seen === undefined)
       if (transaction !== 'none' || vacant === undefined) return []
       if (isFenced) return [checked(to({ phase: { at: 'ended' } }), `${id} is refused`)]
       return spending(world, 'claims', (left) => {
-        const claimed = written(log, pair, [entityRow(id, session)])
+        const claimed = written(log, idAndEpoch, [entityRow(id, session)])
         const next = { phase: { at: 'claiming', row: log.end }, transaction: 'open', read: vacant.read } as const
         return checked(to(next, { ...left, log: claimed }), `${id} claims`, ['a claim'])
       })
     }
     case 'claiming': {
       const { row } = phase
-      return judgements(log, read, row, pair.producerId).map(({ seen: objection, read: after }) => {
+      return judgements(log, read, row, idAndEpoch.producerId).map(({ seen: objection, read: after }) => {
         if (objection === undefined) {
           return checked(to({ phase: { at: 'deciding', row }, read: after }), `${id} may commit`)
         }
@@ -93,7 +93,7 @@ function act(world: ClaimWorld, index: number, member: Claimer): readonly Step<C
     }
     case 'hoping': {
       const { row } = phase
-      const settled = settledAt(log, row, pair.producerId)
+      const settled = settledAt(log, row, idAndEpoch.producerId)
       if (settled === undefined) return []
       return newestSeen(log, Math.max(read, settled), row).map(({ seen: isNewest, read: after }) =>
         isNewest
@@ -105,7 +105,7 @@ function act(world: ClaimWorld, index: number, member: Claimer): readonly Step<C
       if (isFenced) return [checked(to({ phase: { at: 'ended' } }), `${id} is refused while it serves`)]
       if (transaction !== 'none') return []
       return spending(world, 'releases', (left) => {
-        const released = written(log, pair, [{ ...entityRow(id, session), value: null }])
+        const released = written(log, idAndEpoch, [{ ...entityRow(id, session), value: null }])
         const next = { phase: { at: 'releasing', row: log.end }, transaction: 'open' } as const
         return checked(to(next, { ...left, log: released }), `${id} gives the entity up`, ['a release'])
       })
@@ -113,12 +113,12 @@ function act(world: ClaimWorld, index: number, member: Claimer): readonly Step<C
     case 'releasing': {
       if (isFenced) return [checked(to({ phase: { at: 'ended' } }), `${id} is refused at its release`)]
       if (transaction === 'open') return [checked(to({ transaction: 'committing' }), `${id} commits its release`)]
-      const upTo = settledAt(log, phase.row, pair.producerId)
+      const upTo = settledAt(log, phase.row, idAndEpoch.producerId)
       if (upTo === undefined) return []
       return [checked(to({ phase: { at: 'idle' }, read: Math.max(read, upTo) }), `${id} has read its release`)]
     }
     case 'joining': {
-      const upTo = settledAt(log, phase.row, pair.producerId)
+      const upTo = settledAt(log, phase.row, idAndEpoch.producerId)
       if (upTo === undefined) return []
       return [checked(to({ phase: { at: 'idle' }, session: phase.row, read: upTo }), `${id} has read its row`)]
     }
@@ -129,14 +129,14 @@ function act(world: ClaimWorld, index: number, member: Claimer): readonly Step<C
 
 /** Somebody mints the member's id, which ends its transaction, and removes its row. The process learns of it when it is refused. */
 function evict(world: ClaimWorld, index: number, member: Claimer): readonly Step<ClaimWorld>[] {
-  const { transaction, pair, id, phase } = member
+  const { transaction, idAndEpoch, id, phase } = member
   if (transaction === 'committing' || transaction === 'aborting' || phase.at === 'joining') return []
-  if (member.ownEpoch !== pair.producerEpoch) return []
+  if (member.ownEpoch !== idAndEpoch.producerEpoch) return []
   return spending(world, 'evictions', (left) => {
-    const bumped = { ...pair, producerEpoch: pair.producerEpoch + 1 }
+    const bumped = { ...idAndEpoch, producerEpoch: idAndEpoch.producerEpoch + 1 }
     const ended = transaction === 'open' ? written(world.log, bumped, 'abort') : world.log
     const log = written(ended, bumped, [{ ...memberRow(id), value: null }])
-    const next = { ...member, pair: bumped, transaction: 'committing' } as const
+    const next = { ...member, idAndEpoch: bumped, transaction: 'committing' } as const
     return checked(replaced({ ...left, log }, index, next), `${id} is evicted`, [
       `an eviction of one that is ${phase.at}`,
     ])
@@ -145,12 +145,12 @@ function evict(world: ClaimWorld, index: number, member: Claimer): readonly Step
 
 /** A new process under the same id, or the same one with a new session. */
 function rejoin(world: ClaimWorld, index: number, member: Claimer): readonly Step<ClaimWorld>[] {
-  const { transaction, pair, id, phase } = member
+  const { transaction, idAndEpoch, id, phase } = member
   if (phase.at !== 'ended' || transaction !== 'none') return []
   return spending(world, 'rejoins', (left) => {
-    const bumped = { ...pair, producerEpoch: pair.producerEpoch + 1 }
+    const bumped = { ...idAndEpoch, producerEpoch: idAndEpoch.producerEpoch + 1 }
     const log = written(world.log, bumped, [memberRow(id)])
-    const own = { pair: bumped, ownEpoch: bumped.producerEpoch, read: 0 }
+    const own = { idAndEpoch: bumped, ownEpoch: bumped.producerEpoch, read: 0 }
     const next = { ...member, ...own, phase: { at: 'joining', row: world.log.end }, transaction: 'committing' } as const
     return checked(replaced({ ...left, log }, index, next), `${id} joins again`, ['a member that joined again'])
   })
@@ -167,7 +167,7 @@ function breachesOfClaim(world: ClaimWorld, id: MemberId, row: bigint): readonly
 /** A step, with what must hold after each: whoever serves and is not refused is the one owner, and whoever reads everything knows it. */
 function checked(state: ClaimWorld, label: string, sights: readonly string[] = []): Step<ClaimWorld> {
   const serving = state.members.filter(
-    ({ phase, ownEpoch, pair }) => phase.at === 'serving' && ownEpoch === pair.producerEpoch,
+    ({ phase, ownEpoch, idAndEpoch }) => phase.at === 'serving' && ownEpoch === idAndEpoch.producerEpoch,
   )
   const owner = trueOwner(state)
   const breaches: string[] = []
@@ -180,13 +180,23 @@ function checked(state: ClaimWorld, label: string, sights: readonly string[] = [
   return { label, state, breaches, sights }
 }
 
-function written(log: Log, pair: Pair, content: readonly ProducedRecord[] | 'commit' | 'abort'): Log {
+function written(
+  log: Log,
+  idAndEpoch: ProducerIdAndEpoch,
+  content: readonly ProducedRecord[] | 'commit' | 'abort',
+): Log {
   const [record] = typeof content === 'string' ? [] : content
   const text =
     record === undefined
       ? String(content)
       : `${keyText(record.key ?? new Uint8Array())}${record.value === null ? '-' : '+'}`
-  return appended(log, 0, `${pair.producerId}:${pair.producerEpoch} ${text}`, { ...pair, transactional: true }, content)
+  return appended(
+    log,
+    0,
+    `${idAndEpoch.producerId}:${idAndEpoch.producerEpoch} ${text}`,
+    { ...idAndEpoch, transactional: true },
+    content,
+  )
 }
 
 function memberRow(member: MemberId): ProducedRecord {
@@ -214,7 +224,9 @@ function spending(
 }
 
 function keyOf({ log, members, budget }: ClaimWorld): string {
-  const ofMember = ({ pair, transaction, ownEpoch, session, phase, read }: Claimer): string =>
-    [pair.producerEpoch, transaction, ownEpoch, session, phase.at, 'row' in phase ? phase.row : '', read].join(' ')
+  const ofMember = ({ idAndEpoch, transaction, ownEpoch, session, phase, read }: Claimer): string =>
+    [idAndEpoch.producerEpoch, transaction, ownEpoch, session, phase.at, 'row' in phase ? phase.row : '', read].join(
+      ' ',
+    )
   return [log.text, Object.values(budget).join(), ...members.map(ofMember)].join('\n')
 }

@@ -32,12 +32,12 @@ export function trueOwner(world: ClaimWorld): MemberId | undefined {
   const { offset, producerId } = newest
   // A row names the session that its writer had then. Every other row of the writer itself ends that session or begins another.
   const isOver = rows.some((row) => !row.isOfEntity && row.producerId === producerId && row.offset > offset)
-  return isOver ? undefined : world.members.find(({ pair }) => pair.producerId === producerId)?.id
+  return isOver ? undefined : world.members.find(({ idAndEpoch }) => idAndEpoch.producerId === producerId)?.id
 }
 
 function decided({ log, members }: ClaimWorld): readonly Row[] {
   const deciding = new Set(
-    members.filter(({ transaction }) => transaction === 'committing').map(({ pair }) => pair.producerId),
+    members.filter(({ transaction }) => transaction === 'committing').map(({ idAndEpoch }) => idAndEpoch.producerId),
   )
   return rowsOf(log).filter(({ marker, producerId }) =>
     marker === undefined ? deciding.has(producerId) : marker === 'commit',

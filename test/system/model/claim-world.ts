@@ -7,7 +7,7 @@ import { encodeFleetKey } from '../../../src/format/fleet/key.js'
 import type { EntityName, FleetName } from '../../../src/format/fleet/names.js'
 import { parseEntityName, parseFleetName } from '../../../src/format/fleet/names.js'
 import type { MemberId } from '../../../src/format/names.js'
-import type { Log, Pair } from './world.js'
+import type { Log, ProducerIdAndEpoch } from './world.js'
 
 /** How much of what is allowed in one search. */
 export interface ClaimBounds {
@@ -39,7 +39,7 @@ type Phase =
 export interface Claimer {
   readonly id: MemberId
   /** The pair that its coordinator takes. */
-  readonly pair: Pair
+  readonly idAndEpoch: ProducerIdAndEpoch
   /** What the coordinator knows of its transaction. No other begins before the marker is written. */
   readonly transaction: 'none' | 'open' | 'committing' | 'aborting'
   /** The epoch that the process has. */

@@ -38,11 +38,11 @@ import {
   appended,
   idOf,
   initialWorld,
-  isPair,
+  isIdAndEpoch,
   keyOf,
   lifeOf,
   msAt,
-  noPair,
+  noIdAndEpoch,
   policyOf,
   role,
   selfOf,
@@ -292,15 +292,15 @@ class Moves {
     sights.push(...this.#checks.bumpSights(world, index, described, evaluation))
     const bumped = (from: World, rotated: boolean): Step<World> => {
       const aborted = coordinator.state === 'Ongoing' ? this.#abortOpen(from) : from
-      const first = nextPair(aborted.coordinator, rotated)
+      const first = nextIdAndEpoch(aborted.coordinator, rotated)
       const isTwice = needsSecondBump(described.state.lease, lookup, first)
-      const pair = isTwice ? { ...first, producerEpoch: first.producerEpoch + 1 } : first
-      const token = tokenOf(pair)
+      const idAndEpoch = isTwice ? { ...first, producerEpoch: first.producerEpoch + 1 } : first
+      const token = tokenOf(idAndEpoch)
       const phase: Phase = { at: 'bumped', token, by: evaluation.by }
       const winner: Process = { ...described, phase, stranger: undefined, waiting: undefined }
       const to: World = {
         ...placed(aborted, index, winner),
-        coordinator: { ...aborted.coordinator, ...pair, state: 'Empty' },
+        coordinator: { ...aborted.coordinator, ...idAndEpoch, state: 'Empty' },
       }
       const label = `${memberId} looks and mints ${token} by ${evaluation.by}`
       const bumps = [isTwice ? 'a second mint' : 'a single mint', ...(rotated ? ['a rotated producer id'] : [])]
@@ -321,7 +321,7 @@ class Moves {
     const { memberId } = process
     const state = nameProducer(process.state, token.producerId)
     const winner: Process = { ...process, state }
-    if (!isPair(coordinator, token)) {
+    if (!isIdAndEpoch(coordinator, token)) {
       const to = placed(world, index, { ...winner, phase: { at: 'contending' } })
       return this.#checked(to, `${memberId} is refused before its first lease`, ['a minter fenced'], index)
     }
@@ -362,7 +362,7 @@ class Moves {
       return [step(`${memberId} has minted and is superseded`, down(world, index), [sight], breaches)]
     }
     const back: Process = { ...process, phase: { at: 'contending' } }
-    if (!isPair(world.coordinator, token)) {
+    if (!isIdAndEpoch(world.coordinator, token)) {
       const to = placed(world, index, back)
       return [this.#checked(to, `${memberId} is refused its first commit`, ['a first commit fenced'], index)]
     }
@@ -406,7 +406,7 @@ class Moves {
     const { memberId } = process
     const lost = this.#lossSeen(world, index, process)
     if (lost !== undefined) return [lost]
-    if (!isPair(coordinator, term.token)) {
+    if (!isIdAndEpoch(coordinator, term.token)) {
       return [step(`${memberId} is refused its renewal`, down(world, index), ['a renewal fenced'])]
     }
     const lease: WrittenLease = { offset: log.end, tick }
@@ -427,7 +427,7 @@ class Moves {
     { term, lease }: Extract<Phase, { at: 'renewing' }>,
   ): readonly Step<World>[] {
     const { memberId } = process
-    if (!isPair(world.coordinator, term.token)) {
+    if (!isIdAndEpoch(world.coordinator, term.token)) {
       return [step(`${memberId} is refused the commit of its renewal`, down(world, index), ['a renewal fenced'])]
     }
     const deadline = lease.tick + this.#bounds.leaseTicks
@@ -481,7 +481,7 @@ class Moves {
     { memberId }: Process,
     { token }: Extract<Phase, { at: 'resigning' }>,
   ): readonly Step<World>[] {
-    if (!isPair(world.coordinator, token)) {
+    if (!isIdAndEpoch(world.coordinator, token)) {
       return [step(`${memberId} is refused its tombstones`, down(world, index), ['a resignation fenced'])]
     }
     return [step(`${memberId} has resigned`, down(prepared(world), index), ['a resignation'])]
@@ -503,11 +503,11 @@ class Moves {
     }
     if (phase.at !== 'leading' || coordinator.state === 'PrepareCommit' || coordinator.state === 'Ongoing') return []
     const { term } = phase
-    if (!isPair(coordinator, term.token)) return []
+    if (!isIdAndEpoch(coordinator, term.token)) return []
     return spending(world, 'leavings', (left) => {
-      const pair: Coordinates = { ...coordinator, producerEpoch: coordinator.producerEpoch + 1 }
-      const token = tokenOf(pair)
-      const sealed = placed({ ...left, coordinator: { ...left.coordinator, ...pair } }, index, {
+      const idAndEpoch: Coordinates = { ...coordinator, producerEpoch: coordinator.producerEpoch + 1 }
+      const token = tokenOf(idAndEpoch)
+      const sealed = placed({ ...left, coordinator: { ...left.coordinator, ...idAndEpoch } }, index, {
         ...stale,
         phase: { at: 'resigning', token, deadline: term.deadline },
       })
@@ -575,9 +575,9 @@ class Moves {
   /** The broker's own abort raises the epoch, so its old owner is fenced. */
   #abortOpen(world: World): World {
     const { coordinator } = world
-    const pair: Coordinates = { producerId: coordinator.producerId, producerEpoch: coordinator.producerEpoch + 1 }
-    const aborted: World = { ...world, coordinator: { ...coordinator, ...pair, state: 'CompleteAbort' } }
-    return written(aborted, `A${pair.producerId}:${pair.producerEpoch}`, transactional(pair), 'abort')
+    const idAndEpoch: Coordinates = { producerId: coordinator.producerId, producerEpoch: coordinator.producerEpoch + 1 }
+    const aborted: World = { ...world, coordinator: { ...coordinator, ...idAndEpoch, state: 'CompleteAbort' } }
+    return written(aborted, `A${idAndEpoch.producerId}:${idAndEpoch.producerEpoch}`, transactional(idAndEpoch), 'abort')
   }
 
   /** Time goes on: for each set of those who have read nothing of what is there, at the cost of being late. */
@@ -702,7 +702,7 @@ class Moves {
 type Content = Omit<ProducedRecord, 'timestamp'>
 type Coordinates = { readonly producerId: bigint; readonly producerEpoch: number }
 
-const plain = { ...noPair, transactional: false } as const
+const plain = { ...noIdAndEpoch, transactional: false } as const
 
 function transactional({ producerId, producerEpoch }: Coordinates): Coordinates & { readonly transactional: true } {
   return { producerId, producerEpoch, transactional: true }
@@ -756,7 +756,7 @@ function prepared(world: World): World {
   return { ...world, coordinator: { ...world.coordinator, state: 'PrepareCommit' } }
 }
 
-function nextPair({ state, producerId, producerEpoch }: World['coordinator'], rotated: boolean): Coordinates {
+function nextIdAndEpoch({ state, producerId, producerEpoch }: World['coordinator'], rotated: boolean): Coordinates {
   if (state === 'unknown') return { producerId: firstProducerId, producerEpoch: 0 }
   return rotated ? { producerId: producerId - 10n, producerEpoch: 0 } : { producerId, producerEpoch: producerEpoch + 1 }
 }

@@ -60,18 +60,18 @@ export interface Bounds {
 /** What may still go wrong. */
 export type Budget = Omit<Bounds, 'leaseTicks' | 'staggerTicks' | 'from' | 'ticks' | 'startsBy'>
 
-export interface Pair {
+export interface ProducerIdAndEpoch {
   readonly producerId: bigint
   readonly producerEpoch: number
 }
 
 /** The role's transaction coordinator. */
-export interface Coordinator extends Pair {
+export interface Coordinator extends ProducerIdAndEpoch {
   readonly state: 'unknown' | 'Empty' | 'Ongoing' | 'PrepareCommit' | 'CompleteCommit' | 'CompleteAbort'
   /** Tick at which the open transaction began. */
   readonly begunAt: number
   /** Commits whose marker it gave up to write; another may still have it. */
-  readonly unwritten: readonly Pair[]
+  readonly unwritten: readonly ProducerIdAndEpoch[]
 }
 
 /** The batches of the partition in order, and the tick at which each was appended. */
@@ -152,7 +152,7 @@ export interface World {
   readonly calm: number
 }
 
-export const noPair: Pair = { producerId: -1n, producerEpoch: -1 }
+export const noIdAndEpoch: ProducerIdAndEpoch = { producerId: -1n, producerEpoch: -1 }
 
 export function policyOf({ leaseTicks, staggerTicks }: Bounds): LeasePolicy {
   return leasePolicy({
@@ -166,7 +166,7 @@ export function initialWorld({ leaseTicks, staggerTicks, from, ticks, startsBy, 
   return {
     tick: 0,
     log: { batches: [], ticks: [], end: 0n, text: '' },
-    coordinator: { ...noPair, state: 'unknown', begunAt: 0, unwritten: [] },
+    coordinator: { ...noIdAndEpoch, state: 'unknown', begunAt: 0, unwritten: [] },
     places: ['a', 'b', 'c'].map((name) => ({ name, process: undefined, lastId: undefined, starts: 0 })),
     budget,
     calm: 0,
@@ -183,12 +183,12 @@ export function idOf(name: string, renamed: number): MemberId {
   return parseMemberId(renamed === 0 ? name : `${name}${renamed + 1}`)
 }
 
-export function tokenOf({ producerId, producerEpoch }: Pair): FencingToken {
+export function tokenOf({ producerId, producerEpoch }: ProducerIdAndEpoch): FencingToken {
   return FencingToken.of(producerId, producerEpoch)
 }
 
-export function isPair(pair: Pair, other: Pair): boolean {
-  return pair.producerId === other.producerId && pair.producerEpoch === other.producerEpoch
+export function isIdAndEpoch(idAndEpoch: ProducerIdAndEpoch, other: ProducerIdAndEpoch): boolean {
+  return idAndEpoch.producerId === other.producerId && idAndEpoch.producerEpoch === other.producerEpoch
 }
 
 /** Names a process among all that ever lived. */
@@ -210,7 +210,7 @@ export function appended(
   log: Log,
   tick: number,
   text: string,
-  writer: Pair & { readonly transactional: boolean },
+  writer: ProducerIdAndEpoch & { readonly transactional: boolean },
   content: readonly ProducedRecord[] | 'commit' | 'abort',
 ): Log {
   const branches = longer.get(log) ?? new Map<string, Log>()
@@ -225,7 +225,7 @@ function extended(
   log: Log,
   tick: number,
   text: string,
-  writer: Pair & { readonly transactional: boolean },
+  writer: ProducerIdAndEpoch & { readonly transactional: boolean },
   content: readonly ProducedRecord[] | 'commit' | 'abort',
 ): Log {
   const count = typeof content === 'string' ? 1 : content.length
@@ -289,7 +289,7 @@ function keyOfProcess(process: Process): string {
     endedTokens.join(),
     stranger === undefined
       ? ''
-      : `${stranger.since}:${stranger.pair.producerId}:${stranger.pair.producerEpoch}:${stranger.stoodSince}:${stranger.stoodLongEnough}`,
+      : `${stranger.since}:${stranger.idAndEpoch.producerId}:${stranger.idAndEpoch.producerEpoch}:${stranger.stoodSince}:${stranger.stoodLongEnough}`,
     waiting === undefined ? '' : `${waiting.until}:${waiting.read}`,
     keyOfState(state),
     [...open.values()].flatMap((batches) => batches.map(({ records }) => records[0]?.receivedAt ?? '')).join(),

@@ -436,8 +436,8 @@ const stepClock: Fault = (world) => {
 const strangerBumps: Fault = (world) => {
   const role = someRole(world)
   world.cluster.mint(role).then(
-    (pair) => {
-      world.noteBump(role, pair)
+    (idAndEpoch) => {
+      world.noteBump(role, idAndEpoch)
       world.counts.note('state: a stranger minted')
     },
     () => {},

@@ -30,7 +30,7 @@ function machine() {
 function member() {
   const history = new History()
   const options = { ...machine(), history, memberId: 'm', roles: [], leaseMs: 3_000 }
-  const life = new MemberLife({ ...options, onRequest: vi.fn(), pairOf: vi.fn() } as unknown as LifeOptions)
+  const life = new MemberLife({ ...options, onRequest: vi.fn(), idAndEpochOf: vi.fn() } as unknown as LifeOptions)
   return { life, history }
 }
 

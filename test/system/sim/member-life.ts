@@ -43,7 +43,7 @@ export interface LifeOptions {
   /** A member sends a request; called before it is on its way. */
   readonly onRequest: (life: MemberLife, api: ApiName) => void
   /** The pair that the coordinator takes for a role's newest. */
-  readonly pairOf: (role: string) => string | undefined
+  readonly idAndEpochOf: (role: string) => string | undefined
   /** Rising over all lives: what `sendOffsets` commits. */
   readonly nextOffset: () => number
 }
@@ -145,7 +145,7 @@ export class MemberLife {
     const from = clock.wallNow()
     try {
       const status = await this.call('describe', this.client.describe(role))
-      history.descriptions.push({ role, from, to: clock.wallNow(), status, newest: this.#options.pairOf(role) })
+      history.descriptions.push({ role, from, to: clock.wallNow(), status, newest: this.#options.idAndEpochOf(role) })
       counts.note(`described: ${status.state}, ${status.authority}`)
     } catch (error) {
       counts.note(`describe: ${codeOf(error)}`)

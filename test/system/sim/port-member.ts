@@ -29,10 +29,10 @@ export interface PortWorld {
   readonly random: () => number
   partitionOf(role: string): number
   coordinatorOf(role: string): number
-  noteBump(role: string, pair: Pair): void
+  noteBump(role: string, idAndEpoch: ProducerIdAndEpoch): void
 }
 
-interface Pair {
+interface ProducerIdAndEpoch {
   readonly producerId: bigint
   readonly producerEpoch: number
 }
@@ -84,19 +84,19 @@ export class PortMember {
     if (bumped === undefined) return
     this.#sequences = new Map()
     counts.note('state: a port led')
-    let pair = bumped
+    let idAndEpoch = bumped
     while (!this.#isOver) {
       const lease = this.#lease(bumped, setting.leaseMs)
-      const added = await this.#add(pair)
+      const added = await this.#add(idAndEpoch)
       if (added === 'fenced') break
       if (added === 'busy') {
         await this.#sleep(retryMs)
         continue
       }
-      await this.#produce(pair, coordinationTopic, this.#world.partitionOf(this.#role), lease)
-      await this.#guard(pair)
+      await this.#produce(idAndEpoch, coordinationTopic, this.#world.partitionOf(this.#role), lease)
+      await this.#guard(idAndEpoch)
       if (setting.portsStumble) {
-        await this.#ask({ api: 'EndTxn', transactionalId: this.#role, ...pair, committed: false }, pinned.EndTxn)
+        await this.#ask({ api: 'EndTxn', transactionalId: this.#role, ...idAndEpoch, committed: false }, pinned.EndTxn)
         // Without this pause, its own late abort would raise the epoch before anybody took over.
         const isCurrent = (): boolean =>
           this.#world.cluster.transactionalId(this.#role)?.producerEpoch === bumped.producerEpoch
@@ -106,18 +106,18 @@ export class PortMember {
       // A long pause in the middle of a transaction: its end comes when others may lead.
       if (random() < 0.25) await this.#sleep(random() * 3 * setting.leaseMs)
       const ended = await this.#ask(
-        { api: 'EndTxn', transactionalId: this.#role, ...pair, committed: random() < 0.8 },
+        { api: 'EndTxn', transactionalId: this.#role, ...idAndEpoch, committed: random() < 0.8 },
         setting.transactionVersion === 2 ? bumpingEndTxn : pinned.EndTxn,
       )
       if (ended?.errorCode !== code.none) break
       if (setting.transactionVersion === 2) {
-        pair = { producerId: ended.producerId, producerEpoch: ended.producerEpoch }
+        idAndEpoch = { producerId: ended.producerId, producerEpoch: ended.producerEpoch }
         this.#sequences = new Map()
       }
       // A long pause between two transactions: whoever takes over then is one epoch above.
       await this.#sleep(random() < 0.25 ? random() * 3 * setting.leaseMs : renewMs)
     }
-    const adopted = await this.#abortLate(pair)
+    const adopted = await this.#abortLate(idAndEpoch)
     if (adopted === undefined) return
     counts.note('state: a port adopted an epoch')
     this.#sequences = new Map()
@@ -133,10 +133,10 @@ export class PortMember {
    * A stock client aborts once more before it gives up, and goes on with the pair that it is handed. What matters is what its successor did
    * last at that moment, so this one comes at several: a seed has few such clients.
    */
-  async #abortLate(pair: Pair): Promise<Pair | undefined> {
+  async #abortLate(idAndEpoch: ProducerIdAndEpoch): Promise<ProducerIdAndEpoch | undefined> {
     for (let moment = 0; moment < momentsToAbort; moment += 1) {
       const committed = this.#world.setting.portsStumble && moment % 2 === 1
-      const request = { api: 'EndTxn', transactionalId: this.#role, ...pair, committed } as const
+      const request = { api: 'EndTxn', transactionalId: this.#role, ...idAndEpoch, committed } as const
       const late = await this.#ask(request, bumpingEndTxn)
       if (late?.errorCode === code.none) return { producerId: late.producerId, producerEpoch: late.producerEpoch }
       await this.#sleep(this.#world.random() * 1_000)
@@ -144,7 +144,7 @@ export class PortMember {
     return undefined
   }
 
-  async #bump(): Promise<Pair | undefined> {
+  async #bump(): Promise<ProducerIdAndEpoch | undefined> {
     for (let tries = 0; tries < 20 && !this.#isOver; tries += 1) {
       const response = await this.#ask(
         {
@@ -165,13 +165,13 @@ export class PortMember {
     return undefined
   }
 
-  async #add(pair: Pair): Promise<'ok' | 'busy' | 'fenced'> {
+  async #add(idAndEpoch: ProducerIdAndEpoch): Promise<'ok' | 'busy' | 'fenced'> {
     const topics = [
       { topic: coordinationTopic, partitions: [this.#world.partitionOf(this.#role)] },
       { topic: guardedTopic, partitions: [this.#world.setting.guardedPartitions - 1] },
     ]
     const response = await this.#ask(
-      { api: 'AddPartitionsToTxn', transactionalId: this.#role, ...pair, topics },
+      { api: 'AddPartitionsToTxn', transactionalId: this.#role, ...idAndEpoch, topics },
       pinned.AddPartitionsToTxn,
     )
     const errorCode = response?.topics[0]?.partitions[0]?.errorCode
@@ -179,11 +179,16 @@ export class PortMember {
     return errorCode === code.producerFenced || errorCode === code.invalidProducerIdMapping ? 'fenced' : 'busy'
   }
 
-  async #produce(pair: Pair, topic: string, partition: number, record: ProducedRecord): Promise<void> {
+  async #produce(
+    idAndEpoch: ProducerIdAndEpoch,
+    topic: string,
+    partition: number,
+    record: ProducedRecord,
+  ): Promise<void> {
     const name = `${topic} ${partition}`
     const baseSequence = this.#sequences.get(name) ?? 0
     this.#sequences.set(name, baseSequence + 1)
-    const batch = { ...pair, baseSequence, transactional: true, records: [record] }
+    const batch = { ...idAndEpoch, baseSequence, transactional: true, records: [record] }
     await this.#ask(
       {
         api: 'Produce',
@@ -221,7 +226,7 @@ export class PortMember {
     return { key, value: encodeRegistration({ member, registeredAt: now }), headers: [], timestamp: now }
   }
 
-  #lease(bumped: Pair, leaseMs: number): ProducedRecord {
+  #lease(bumped: ProducerIdAndEpoch, leaseMs: number): ProducedRecord {
     const now = this.#now()
     const token = FencingToken.of(bumped.producerId, bumped.producerEpoch)
     const member = parseMemberId(this.#memberId)
@@ -229,11 +234,11 @@ export class PortMember {
     return { key: encodeKey({ kind: 'lease', role: parseRole(this.#role) }), value, headers: [], timestamp: now }
   }
 
-  async #guard(pair: Pair): Promise<void> {
+  async #guard(idAndEpoch: ProducerIdAndEpoch): Promise<void> {
     this.#written += 1
     const value = Buffer.from(`${this.#memberId}#${this.#written}`)
     const record = { key: null, value, headers: [], timestamp: this.#now() }
-    await this.#produce(pair, guardedTopic, this.#world.setting.guardedPartitions - 1, record)
+    await this.#produce(idAndEpoch, guardedTopic, this.#world.setting.guardedPartitions - 1, record)
   }
 
   #now(): bigint {

@@ -176,7 +176,7 @@ export class World {
         const index = this.#awaited.findIndex((one) => one.api === api)
         if (index >= 0) this.#awaited.splice(index, 1)[0]?.sent(sender)
       },
-      pairOf: (role) => {
+      idAndEpochOf: (role) => {
         const known = this.cluster.transactionalId(role)
         return known === undefined ? undefined : `${known.producerId}:${known.producerEpoch}`
       },

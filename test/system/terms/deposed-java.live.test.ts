@@ -4,7 +4,7 @@
  */
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
-import { HandMade, pairOf, untilIdle } from '../../support/hand-made.js'
+import { HandMade, idAndEpochOf, untilIdle } from '../../support/hand-made.js'
 import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds, knowsTransactionVersion2 } from '../../support/kinds.js'
@@ -56,7 +56,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       const role = freshName('java')
       const guarded = await guardedTopic(bootstrap)
       const java = await javaLeader(role, guarded)
-      const oldPair = pairOf(String(await java.call({ do: 'token' })))
+      const oldIdAndEpoch = idAndEpochOf(String(await java.call({ do: 'token' })))
       const client = clientOf('ours')
       const byHand = await HandMade.open(bootstrap, role)
       try {
@@ -75,7 +75,7 @@ describe.each(kinds())('$name', ({ kind }) => {
 
         // By hand, as a client of transaction version 2 ends what it had begun.
         for (const committed of knowsTransactionVersion2 ? [true, false] : []) {
-          const { errorCode } = await untilIdle(() => byHand.endTransaction(oldPair, committed, 5))
+          const { errorCode } = await untilIdle(() => byHand.endTransaction(oldIdAndEpoch, committed, 5))
           expect(fencedCodes).toContain(errorCode)
         }
         // And as the producer does it by itself.
@@ -167,7 +167,7 @@ describe.each(kinds())('$name', ({ kind }) => {
           await java.call({ do: 'begin' })
           await java.failureOf({ do: 'send', topic: guarded, key: 'k', value: 'stale' })
           await java.call({ do: 'abort' })
-          expect(pairOf(String(await java.call({ do: 'token' })))).toEqual(token)
+          expect(idAndEpochOf(String(await java.call({ do: 'token' })))).toEqual(token)
           await java.call({ do: 'begin' })
           await java.call({ do: 'send', topic: guarded, key: 'k', value: 'under the token of another' })
           await java.call({ do: 'commit' })

@@ -7,7 +7,7 @@ import { expect } from 'vitest'
 import { CoordinationClient, isCoordinationError, type Leadership } from '../../../src/index.js'
 import { aborted } from '../../support/aborted.js'
 import type { FrameProxy, ProxiedRequest } from '../../support/frame-proxy.js'
-import { type Pair, pairIn } from '../../support/hand-made.js'
+import { idAndEpochIn, type ProducerIdAndEpoch } from '../../support/hand-made.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import type { RawRecord } from '../../support/raw-log.js'
 
@@ -106,12 +106,12 @@ export function recorded(proxy: FrameProxy): readonly ProxiedRequest[] {
 export function additionsUnder(requests: readonly ProxiedRequest[], token: string): readonly ProxiedRequest[] {
   return requests.filter((request) => {
     if (request.api !== 'AddPartitionsToTxn' && request.api !== 'AddOffsetsToTxn') return false
-    return textOf(pairIn(request)) === token
+    return textOf(idAndEpochIn(request)) === token
   })
 }
 
-export function textOf(pair: Pair | undefined): string | undefined {
-  return pair === undefined ? undefined : `${pair.producerId}:${pair.producerEpoch}`
+export function textOf(idAndEpoch: ProducerIdAndEpoch | undefined): string | undefined {
+  return idAndEpoch === undefined ? undefined : `${idAndEpoch.producerId}:${idAndEpoch.producerEpoch}`
 }
 
 export function outcomesOf(log: readonly RawRecord[], value: string): readonly string[] {

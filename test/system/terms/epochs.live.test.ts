@@ -7,7 +7,7 @@ import { afterEach, describe, expect, test } from 'vitest'
 import type { ClientOptions, CoordinationClient, FencingToken } from '../../../src/index.js'
 import { internalPartitions } from '../../../tools/brokers/ready.js'
 import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
-import type { BumpedPair } from '../../support/epoch-bumps.js'
+import type { BumpedEpoch } from '../../support/epoch-bumps.js'
 import { bumpOnce, bumpUntil, lastEpoch } from '../../support/epoch-bumps.js'
 import { isLongForm, tell, testWhere } from '../../support/form.js'
 import { describeWithKafka, describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
@@ -62,7 +62,7 @@ function staged(bootstrap: () => readonly string[]): () => Stage {
   })
 }
 
-function pairOf({ producerId, producerEpoch }: FencingToken): BumpedPair {
+function idAndEpochOf({ producerId, producerEpoch }: FencingToken): BumpedEpoch {
   return { producerId, producerEpoch }
 }
 
@@ -149,7 +149,7 @@ describe.each(kinds())('epochs: $name', ({ name, kind }) => {
       expect(tookMs).toBeLessThan(atOnceMs)
       expect(next.token.producerId).not.toBe(leadership.token.producerId)
       const lookup = await describeRoles(bootstrap, role)
-      expect(pairOf(next.token)).toEqual({ producerId: lookup.producerId, producerEpoch: lookup.producerEpoch })
+      expect(idAndEpochOf(next.token)).toEqual({ producerId: lookup.producerId, producerEpoch: lookup.producerEpoch })
       await next.renew()
       await expectRisingTerms(stage(), role, [String(leadership.token), String(next.token)])
     })

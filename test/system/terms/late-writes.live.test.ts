@@ -9,7 +9,7 @@ import { withAdmin } from '../../cli/proofs.js'
 import { eventually } from '../../support/eventually.js'
 import { isLongForm } from '../../support/form.js'
 import { type FrameProxy, type ProxiedRequest, startFrameProxy } from '../../support/frame-proxy.js'
-import { HandMade, type Pair, untilIdle } from '../../support/hand-made.js'
+import { HandMade, type ProducerIdAndEpoch, untilIdle } from '../../support/hand-made.js'
 import { describeWithKafka, describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { LiveClients } from '../../support/live.js'
 import { guardedTopic, oneRecord } from '../../support/live-member.js'
@@ -118,15 +118,18 @@ async function groupOffset({ bootstrap, role, guarded }: Scene): Promise<string 
 }
 
 /** Another client of the id aborts by EndTxn while its Produce is on its way. Resolves with the answer to that Produce. */
-async function abortedByHand(producer: HandMade, topic: string): Promise<Pair & { readonly errorCode: number }> {
-  const { errorCode: bumped, ...pair } = await untilIdle(() => producer.bump())
+async function abortedByHand(
+  producer: HandMade,
+  topic: string,
+): Promise<ProducerIdAndEpoch & { readonly errorCode: number }> {
+  const { errorCode: bumped, ...idAndEpoch } = await untilIdle(() => producer.bump())
   expect(bumped).toBe(0)
-  expect(await untilIdle(() => producer.addPartition(pair, topic))).toBe(0)
-  expect((await untilIdle(() => producer.endTransaction(pair, false))).errorCode).toBe(0)
+  expect(await untilIdle(() => producer.addPartition(idAndEpoch, topic))).toBe(0)
+  expect((await untilIdle(() => producer.endTransaction(idAndEpoch, false))).errorCode).toBe(0)
   // The coordinator takes the next request only when the marker is written.
-  expect((await untilIdle(() => producer.endTransaction(pair, false))).errorCode).toBe(0)
-  const { errorCode } = await untilIdle(() => producer.produce(pair, topic, [{ key: 'k', value: 'late' }]))
-  return { ...pair, errorCode }
+  expect((await untilIdle(() => producer.endTransaction(idAndEpoch, false))).errorCode).toBe(0)
+  const { errorCode } = await untilIdle(() => producer.produce(idAndEpoch, topic, [{ key: 'k', value: 'late' }]))
+  return { ...idAndEpoch, errorCode }
 }
 
 function suite(cluster: () => { readonly bootstrap: readonly string[] }, checks: Checks): void {
@@ -267,12 +270,12 @@ function suite(cluster: () => { readonly bootstrap: readonly string[] }, checks:
         const { bootstrap, coordination, first, rival, role } = scene
         const producer = await HandMade.open(bootstrap, freshName('other'))
         context.onTestFinished(() => producer.close())
-        const pair = await abortedByHand(producer, coordination)
+        const idAndEpoch = await abortedByHand(producer, coordination)
         await first.resign()
         expect((await rival.acquire(role)).term).toBeGreaterThan(first.term)
         expect(outcomesOf(await readCommittedLog(bootstrap, coordination), 'late')).toEqual(['open'])
         // The request of `kafka-transactions.sh abort`.
-        expect(await producer.writeMarker(pair, coordination, false)).toBe(0)
+        expect(await producer.writeMarker(idAndEpoch, coordination, false)).toBe(0)
         expect(outcomesOf(await readCommittedLog(bootstrap, coordination), 'late')).toEqual(['aborted'])
       },
     )

@@ -259,7 +259,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
       const past = roleIn(0)
       const hand = await HandWriter.open(bootstrap, past)
       undo.push(async () => hand.close())
-      const renewal = leaseRecord(past, hand.pair, { lengthMs: 60_000n })
+      const renewal = leaseRecord(past, hand.idAndEpoch, { lengthMs: 60_000n })
       const batches = rounds(10_000, 100_000)
       for (let left = batches; left > 0; left -= 5_000) {
         await hand.transaction(

@@ -7,7 +7,13 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import type { Leadership } from '../../../src/index.js'
 import { rounds, tell } from '../../support/form.js'
-import { HandMade, type HandMadeRecord, noPair, type Pair, pairOf } from '../../support/hand-made.js'
+import {
+  HandMade,
+  type HandMadeRecord,
+  idAndEpochOf,
+  noIdAndEpoch,
+  type ProducerIdAndEpoch,
+} from '../../support/hand-made.js'
 import {
   batchesOf,
   HandWriter,
@@ -108,7 +114,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
           const topic = await makeTopic(clients.kafka)
           const { client } = clients.watched('neighbour', { topic, ...longLease })
           const neighbour = await client.acquire(freshName('neighbour'))
-          const lease = leaseRecord(role, hand.pair)
+          const lease = leaseRecord(role, hand.idAndEpoch)
           const bytes = value ?? Buffer.concat([Buffer.from(lease.value ?? ''), Buffer.of(0)])
           const [offset] = await hand.transaction(topic, [[{ key: leaseKey(role), value: bytes }]])
           const watcher = clients.watched('watcher', { topic })
@@ -142,13 +148,16 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       readonly clients: LiveClients
       readonly leadership: Leadership
       /** The leader's pair. */
-      readonly pair: Pair
+      readonly idAndEpoch: ProducerIdAndEpoch
     }
 
-    const byAnotherId = async ({ bootstrap, topic }: Scene, make: (own: Pair) => HandMadeRecord): Promise<bigint> => {
+    const byAnotherId = async (
+      { bootstrap, topic }: Scene,
+      make: (own: ProducerIdAndEpoch) => HandMadeRecord,
+    ): Promise<bigint> => {
       const mallory = await HandWriter.open(bootstrap, freshName('mallory'))
       try {
-        return (await mallory.transaction(topic, [[make(mallory.pair)]]))[0] ?? -1n
+        return (await mallory.transaction(topic, [[make(mallory.idAndEpoch)]]))[0] ?? -1n
       } finally {
         mallory.close()
       }
@@ -158,12 +167,13 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
     const forgeries: readonly { readonly what: string; readonly forge: (scene: Scene) => Promise<bigint> }[] = [
       {
         what: 'lease, plain',
-        forge: ({ bootstrap, topic, role, pair }) => writePlainly(bootstrap, topic, [leaseRecord(role, pair, mallory)]),
+        forge: ({ bootstrap, topic, role, idAndEpoch }) =>
+          writePlainly(bootstrap, topic, [leaseRecord(role, idAndEpoch, mallory)]),
       },
       {
         what: 'lease with the greatest term, plain',
-        forge: ({ bootstrap, topic, role, pair }) =>
-          writePlainly(bootstrap, topic, [leaseRecord(role, pair, { ...mallory, term: maxInt64 })]),
+        forge: ({ bootstrap, topic, role, idAndEpoch }) =>
+          writePlainly(bootstrap, topic, [leaseRecord(role, idAndEpoch, { ...mallory, term: maxInt64 })]),
       },
       {
         what: 'tombstone, plain',
@@ -171,8 +181,8 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       },
       {
         what: 'lease with the transactional bit and no producer id',
-        forge: ({ bootstrap, topic, role, pair }) =>
-          withoutProducerId(bootstrap, topic, leaseRecord(role, pair, mallory)),
+        forge: ({ bootstrap, topic, role, idAndEpoch }) =>
+          withoutProducerId(bootstrap, topic, leaseRecord(role, idAndEpoch, mallory)),
       },
       {
         what: 'tombstone with the transactional bit and no producer id',
@@ -181,7 +191,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       },
       {
         what: "lease in another id's transaction, claiming the holder's pair",
-        forge: (scene) => byAnotherId(scene, () => leaseRecord(scene.role, scene.pair, mallory)),
+        forge: (scene) => byAnotherId(scene, () => leaseRecord(scene.role, scene.idAndEpoch, mallory)),
       },
       {
         what: "lease in another id's transaction, claiming that id's own pair",
@@ -214,8 +224,8 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
         term: leadership.term,
         authority: 'current',
       })
-      const pair = pairOf(leadership.token.toString())
-      const offset = await forge({ topic, role, bootstrap, clients, leadership, pair })
+      const idAndEpoch = idAndEpochOf(leadership.token.toString())
+      const offset = await forge({ topic, role, bootstrap, clients, leadership, idAndEpoch })
       const { batches } = await batchesOf(clients.kafka, topic)
       const lies = batches.some(({ records }) => records.some((record) => record.offset === offset))
       expect(lies, 'the forgery lies in the log').toBe(true)
@@ -256,7 +266,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
     ): Promise<bigint> {
       const wire = await HandMade.open(bootstrap, freshName('never-minted'))
       try {
-        const { errorCode, baseOffset } = await wire.produce(noPair, topic, [record], { transactional: true })
+        const { errorCode, baseOffset } = await wire.produce(noIdAndEpoch, topic, [record], { transactional: true })
         expect(errorCode).toBe(0)
         return baseOffset
       } finally {
@@ -273,7 +283,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       const watcher = clients.watched('watcher', { topic })
       await watcher.client.describe(role)
       const hand = await HandWriter.open(bootstrap, role)
-      const [offset] = await hand.transaction(topic, [[leaseRecord(role, hand.pair, { term: maxInt64 })]])
+      const [offset] = await hand.transaction(topic, [[leaseRecord(role, hand.idAndEpoch, { term: maxInt64 })]])
       await expect(leadership.renew()).rejects.toMatchObject({ code: 'FENCED' })
       const fresh = clients.watched('fresh', { topic })
       for (const { client } of [watcher, fresh]) {
@@ -294,7 +304,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
         const role = freshName('role')
         const before = await client.describe(role)
         const hand = await HandWriter.open(bootstrap, role)
-        await hand.transaction(topic, [[leaseRecord(role, hand.pair, { lengthMs: 60_000n })]])
+        await hand.transaction(topic, [[leaseRecord(role, hand.idAndEpoch, { lengthMs: 60_000n })]])
         const after = await client.describe(role)
         hand.close()
         expect([before.state, after.state]).toEqual(['vacant', 'held'])
@@ -310,7 +320,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
         const topic = await makeTopic(clients.kafka)
         const watcher = clients.watched('watcher', { topic })
         await watcher.client.describe(role)
-        await hand.transaction(topic, [[leaseRecord(role, hand.pair, { lengthMs: 2n ** 62n })]])
+        await hand.transaction(topic, [[leaseRecord(role, hand.idAndEpoch, { lengthMs: 2n ** 62n })]])
         const { state, lease } = await watcher.client.describe(role)
         expect(state).toBe('held')
         expect(lease?.expiresInMs).toBeLessThanOrEqual(900_000)

@@ -66,8 +66,8 @@ const isData = ({ control }: FetchedBatch): boolean => control === undefined
 const countRecords = ({ batches }: Shape): number =>
   batches.filter(isData).reduce((count, { records }) => count + records.length, 0)
 
-function ghosts(role: string, { pair }: HandWriter, count: number): readonly HandMadeRecord[] {
-  const ghost = leaseRecord(role, pair, { member: 'ghost', lengthMs: 900_000n })
+function ghosts(role: string, { idAndEpoch }: HandWriter, count: number): readonly HandMadeRecord[] {
+  const ghost = leaseRecord(role, idAndEpoch, { member: 'ghost', lengthMs: 900_000n })
   return Array.from({ length: count }, () => ghost)
 }
 
@@ -75,14 +75,14 @@ const scenes: readonly Scene[] = [
   {
     name: 'ends in a commit marker',
     prepare: async ({ role, hand, topic }) => ({
-      term: (await hand.transaction(topic, [[leaseRecord(role, hand.pair)]]))[0] ?? -1n,
+      term: (await hand.transaction(topic, [[leaseRecord(role, hand.idAndEpoch)]]))[0] ?? -1n,
     }),
     expectShape: ({ batches }) => expect(batches.map(({ control }) => control)).toEqual([undefined, 'commit']),
   },
   {
     name: 'ends in an abort marker',
     prepare: async ({ role, hand, topic }) => {
-      const [term = -1n] = await hand.transaction(topic, [[leaseRecord(role, hand.pair)]])
+      const [term = -1n] = await hand.transaction(topic, [[leaseRecord(role, hand.idAndEpoch)]])
       await hand.transaction(topic, [ghosts(role, hand, 1)], 'abort')
       return { term }
     },
@@ -120,7 +120,7 @@ const scenes: readonly Scene[] = [
   {
     name: 'ends with 20,000 aborted records',
     prepare: async ({ role, hand, topic }) => {
-      const [term = -1n] = await hand.transaction(topic, [[leaseRecord(role, hand.pair)]])
+      const [term = -1n] = await hand.transaction(topic, [[leaseRecord(role, hand.idAndEpoch)]])
       const batches = Array.from({ length: 20 }, () => ghosts(role, hand, 1_000))
       await hand.transaction(topic, batches, 'abort')
       return { term }
@@ -134,7 +134,7 @@ const scenes: readonly Scene[] = [
     name: 'has compaction gaps and empty batches',
     settings: compacting,
     prepare: async ({ role, hand, topic, bootstrap, until }) => {
-      const [term = -1n] = await hand.transaction(topic, [[leaseRecord(role, hand.pair)]])
+      const [term = -1n] = await hand.transaction(topic, [[leaseRecord(role, hand.idAndEpoch)]])
       const stranger = await HandWriter.open(bootstrap, freshName('stranger'))
       try {
         await stranger.transaction(topic, [['a', 'b', 'c'].map((member) => registrationRecord(role, member))])
@@ -146,7 +146,7 @@ const scenes: readonly Scene[] = [
       for (const member of members) await writePlainly(bootstrap, topic, [registrationRecord(role, member)])
       await delay(60)
       for (let count = 0; count < 3; count++) {
-        await hand.transaction(topic, [[leaseRecord(role, hand.pair, { term })]])
+        await hand.transaction(topic, [[leaseRecord(role, hand.idAndEpoch, { term })]])
         await delay(60)
       }
       await until((shape) => emptyBatches(shape) > 0 && holes(shape) > 0)
@@ -161,8 +161,8 @@ const scenes: readonly Scene[] = [
     name: 'has 30,000 renewals, compacted in small segments',
     settings: compacting,
     prepare: async ({ role, hand, topic, until }) => {
-      const [term = -1n] = await hand.transaction(topic, [[leaseRecord(role, hand.pair)]])
-      const renewal = { ...leaseRecord(role, hand.pair), headers: [[termHeader, encodeTerm(term)]] as const }
+      const [term = -1n] = await hand.transaction(topic, [[leaseRecord(role, hand.idAndEpoch)]])
+      const renewal = { ...leaseRecord(role, hand.idAndEpoch), headers: [[termHeader, encodeTerm(term)]] as const }
       const renewals = Array.from({ length: 1_000 }, () => renewal)
       for (let count = 0; count < 30; count++) {
         await hand.transaction(topic, [renewals])
@@ -215,7 +215,7 @@ describe.each(kinds())('a partition on $name', ({ name: kindName, kind }) => {
         const describedMs = performance.now() - askedAt
         if (truth === 'vacant') expect(status).toMatchObject({ state: 'vacant', roster: [] })
         else {
-          const token = `${hand.pair.producerId}:${hand.pair.producerEpoch}`
+          const token = `${hand.idAndEpoch.producerId}:${hand.idAndEpoch.producerEpoch}`
           expect(JSON.parse(JSON.stringify(status))).toMatchObject({
             holder: 'hand',
             token,

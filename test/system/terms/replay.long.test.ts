@@ -29,7 +29,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       const role = freshName('role')
       const hand = await HandWriter.open(bootstrap, role)
       try {
-        const lease = leaseRecord(role, hand.pair, { lengthMs: 60_000n })
+        const lease = leaseRecord(role, hand.idAndEpoch, { lengthMs: 60_000n })
         const [term = -1n] = await hand.transaction(topic, [[lease]])
         const renewal = { ...lease, headers: [[termHeader, encodeTerm(term)]] as const }
         const inOneTransaction = 5_000
@@ -44,7 +44,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
         const child = Child.start('test/system/terms/programs/replay.js', { arguments: [JSON.stringify(setup)] })
         const said = await child.next('described', longestMs + 10_000)
         expect(await child.ended).toEqual({ code: 0, signal: null })
-        const token = `${hand.pair.producerId}:${hand.pair.producerEpoch}`
+        const token = `${hand.idAndEpoch.producerId}:${hand.idAndEpoch.producerEpoch}`
         expect(said.status).toMatchObject({ holder: 'hand', token, term: String(term), authority: 'current' })
         const { tookMs, rssBefore, rssHighest } = said as unknown as Record<string, number>
         tell(

@@ -17,7 +17,7 @@ import { registeredMembers, roleInLog } from '../../support/coordination-topic.j
 import { isLongForm, rounds, tell } from '../../support/form.js'
 import type { FrameProxy, ProxiedRequest } from '../../support/frame-proxy.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
-import type { Pair } from '../../support/hand-made.js'
+import type { ProducerIdAndEpoch } from '../../support/hand-made.js'
 import { HandMade, untilIdle } from '../../support/hand-made.js'
 import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
@@ -251,11 +251,11 @@ describe.each(kinds())('$name', ({ kind }) => {
         const producer = await HandMade.open(bootstrap, role)
         const client = clientOf('observer')
         try {
-          const { errorCode, ...pair } = await untilIdle(() => producer.bump())
+          const { errorCode, ...idAndEpoch } = await untilIdle(() => producer.bump())
           expect(errorCode).toBe(0)
-          expect(await untilIdle(() => producer.addPartition(pair, topic))).toBe(0)
-          expect((await producer.produce(pair, topic, [leaseOf(role, pair)])).errorCode).toBe(0)
-          const marker = { ...pair, producerEpoch: pair.producerEpoch + above }
+          expect(await untilIdle(() => producer.addPartition(idAndEpoch, topic))).toBe(0)
+          expect((await producer.produce(idAndEpoch, topic, [leaseOf(role, idAndEpoch)])).errorCode).toBe(0)
+          const marker = { ...idAndEpoch, producerEpoch: idAndEpoch.producerEpoch + above }
           expect(await producer.writeMarker(marker, topic, true)).toBe(0)
           const { state, holder } = await client.describe(role)
           expect(holder).toBe('hand')
@@ -384,7 +384,7 @@ function fetched(proxy: FrameProxy, role: string): Promise<void> {
 /** A lease as a member without our headers writes it: an hour long, under the pair. */
 function leaseOf(
   role: string,
-  { producerId, producerEpoch }: Pair,
+  { producerId, producerEpoch }: ProducerIdAndEpoch,
 ): { readonly key: Uint8Array; readonly value: Uint8Array } {
   const now = BigInt(Date.now())
   return {

@@ -7,7 +7,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import { registeredMembers, roleInLog } from '../../support/coordination-topic.js'
 import { tell } from '../../support/form.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
-import { HandMade, pairIn, untilIdle } from '../../support/hand-made.js'
+import { HandMade, idAndEpochIn, untilIdle } from '../../support/hand-made.js'
 import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
@@ -335,7 +335,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         const rule = proxy.rule(
           {
             api: 'InitProducerId',
-            when: (request) => pairIn(request)?.producerId !== -1n,
+            when: (request) => idAndEpochIn(request)?.producerId !== -1n,
             times: Number.POSITIVE_INFINITY,
           },
           { do: 'dropAnswer' },
@@ -363,7 +363,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         const relevant = requests.filter(
           (request) =>
             request.api === 'DescribeTransactions' ||
-            (request.api === 'InitProducerId' && pairIn(request)?.producerId === -1n),
+            (request.api === 'InitProducerId' && idAndEpochIn(request)?.producerId === -1n),
         )
         const bumps = relevant.flatMap(({ api }, index) => (api === 'InitProducerId' ? [relevant[index - 1]?.api] : []))
         expect(bumps).toEqual(['DescribeTransactions', 'DescribeTransactions', 'DescribeTransactions'])
@@ -379,10 +379,10 @@ describe.each(kinds())('$name', ({ kind }) => {
 async function usedBefore(bootstrap: readonly string[], role: string): Promise<void> {
   const stranger = await HandMade.open(bootstrap, role)
   try {
-    const pair = await untilIdle(() => stranger.bump())
+    const idAndEpoch = await untilIdle(() => stranger.bump())
     const guarded = await guardedTopic(bootstrap)
-    expect(await untilIdle(() => stranger.addPartition(pair, guarded))).toBe(0)
-    expect(await stranger.endTransaction(pair, true)).toMatchObject({ errorCode: 0 })
+    expect(await untilIdle(() => stranger.addPartition(idAndEpoch, guarded))).toBe(0)
+    expect(await stranger.endTransaction(idAndEpoch, true)).toMatchObject({ errorCode: 0 })
     await lookWhenFinished(bootstrap, role)
   } finally {
     stranger.close()

@@ -9,7 +9,7 @@ import { aborted as hasAborted } from '../../support/aborted.js'
 import { roleInLog, tokensInOrder } from '../../support/coordination-topic.js'
 import { isLongForm, tell } from '../../support/form.js'
 import { type RequestMatch, startFrameProxy } from '../../support/frame-proxy.js'
-import { HandMade, type HandMadeRecord, type Pair, untilIdle } from '../../support/hand-made.js'
+import { HandMade, type HandMadeRecord, type ProducerIdAndEpoch, untilIdle } from '../../support/hand-made.js'
 import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
@@ -262,7 +262,9 @@ describe.each(kinds())('$name', ({ kind }) => {
     })
 
     describe('breaks a client that goes on without an epoch bump, and these checks detect it', () => {
-      async function byHand(act: (producer: HandMade, pair: Pair, guarded: string) => Promise<void>): Promise<{
+      async function byHand(
+        act: (producer: HandMade, idAndEpoch: ProducerIdAndEpoch, guarded: string) => Promise<void>,
+      ): Promise<{
         readonly log: readonly RawRecord[]
         readonly outcomes: (value: string) => readonly string[]
       }> {
@@ -270,9 +272,9 @@ describe.each(kinds())('$name', ({ kind }) => {
         const guarded = await guardedTopic(bootstrap)
         const producer = await HandMade.open(bootstrap, freshName('by-hand'))
         try {
-          const { errorCode, ...pair } = await untilIdle(() => producer.bump())
+          const { errorCode, ...idAndEpoch } = await untilIdle(() => producer.bump())
           expect(errorCode).toBe(0)
-          await act(producer, pair, guarded)
+          await act(producer, idAndEpoch, guarded)
         } finally {
           producer.close()
         }
@@ -287,25 +289,25 @@ describe.each(kinds())('$name', ({ kind }) => {
       }
 
       test.concurrent('a sequence number reused for another record: the write is reported as done, but is lost', async () => {
-        const { log, outcomes } = await byHand(async (producer, pair, guarded) => {
-          await good(() => producer.addPartition(pair, guarded))
-          await good(() => producer.produce(pair, guarded, record('unanswered'), { baseSequence: 0 }))
-          await good(() => producer.endTransaction(pair, false))
-          await good(() => producer.addPartition(pair, guarded))
-          await good(() => producer.produce(pair, guarded, record('doubtful'), { baseSequence: 0 }))
-          await good(() => producer.endTransaction(pair, true))
+        const { log, outcomes } = await byHand(async (producer, idAndEpoch, guarded) => {
+          await good(() => producer.addPartition(idAndEpoch, guarded))
+          await good(() => producer.produce(idAndEpoch, guarded, record('unanswered'), { baseSequence: 0 }))
+          await good(() => producer.endTransaction(idAndEpoch, false))
+          await good(() => producer.addPartition(idAndEpoch, guarded))
+          await good(() => producer.produce(idAndEpoch, guarded, record('doubtful'), { baseSequence: 0 }))
+          await good(() => producer.endTransaction(idAndEpoch, true))
         })
         expect(outcomes('doubtful')).toEqual([])
         expect(() => expectTruth(log, 'doubtful', 'done')).toThrow()
       })
 
       test.concurrent('a Produce of an aborted transaction that arrives in the next: reported as failed, but committed', async () => {
-        const { log, outcomes } = await byHand(async (producer, pair, guarded) => {
-          await good(() => producer.addPartition(pair, guarded))
-          await good(() => producer.endTransaction(pair, false))
-          await good(() => producer.addPartition(pair, guarded))
-          await good(() => producer.produce(pair, guarded, record('doubtful'), { baseSequence: 0 }))
-          await good(() => producer.endTransaction(pair, true))
+        const { log, outcomes } = await byHand(async (producer, idAndEpoch, guarded) => {
+          await good(() => producer.addPartition(idAndEpoch, guarded))
+          await good(() => producer.endTransaction(idAndEpoch, false))
+          await good(() => producer.addPartition(idAndEpoch, guarded))
+          await good(() => producer.produce(idAndEpoch, guarded, record('doubtful'), { baseSequence: 0 }))
+          await good(() => producer.endTransaction(idAndEpoch, true))
         })
         expect(outcomes('doubtful')).toEqual(['committed'])
         expect(() => expectTruth(log, 'doubtful', 'failed')).toThrow()
@@ -318,16 +320,16 @@ describe.each(kinds())('$name', ({ kind }) => {
         'an EndTxn that arrives in the next transaction (commit: $late): only half of that is committed',
         async (halves) => {
           const { late, own, there, gone } = halves
-          const { log, outcomes } = await byHand(async (producer, pair, guarded) => {
-            await good(() => producer.addPartition(pair, guarded))
-            await good(() => producer.produce(pair, guarded, record('doubtful'), { baseSequence: 0 }))
-            await good(() => producer.endTransaction(pair, late))
-            await good(() => producer.addPartition(pair, guarded))
-            await good(() => producer.produce(pair, guarded, record('before'), { baseSequence: 1 }))
-            await good(() => producer.endTransaction(pair, late))
-            await good(() => producer.addPartition(pair, guarded))
-            await good(() => producer.produce(pair, guarded, record('after'), { baseSequence: 2 }))
-            await good(() => producer.endTransaction(pair, own))
+          const { log, outcomes } = await byHand(async (producer, idAndEpoch, guarded) => {
+            await good(() => producer.addPartition(idAndEpoch, guarded))
+            await good(() => producer.produce(idAndEpoch, guarded, record('doubtful'), { baseSequence: 0 }))
+            await good(() => producer.endTransaction(idAndEpoch, late))
+            await good(() => producer.addPartition(idAndEpoch, guarded))
+            await good(() => producer.produce(idAndEpoch, guarded, record('before'), { baseSequence: 1 }))
+            await good(() => producer.endTransaction(idAndEpoch, late))
+            await good(() => producer.addPartition(idAndEpoch, guarded))
+            await good(() => producer.produce(idAndEpoch, guarded, record('after'), { baseSequence: 2 }))
+            await good(() => producer.endTransaction(idAndEpoch, own))
           })
           expect(outcomes(there)).toEqual(['committed'])
           expect(outcomes(gone)).toEqual(['aborted'])

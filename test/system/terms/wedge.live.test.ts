@@ -8,8 +8,8 @@ import { describe, expect, test } from 'vitest'
 import type { Leadership } from '../../../src/index.js'
 import { diagnosticChannelName } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
-import type { HandMadeRecord, Pair } from '../../support/hand-made.js'
-import { HandMade, pairOf } from '../../support/hand-made.js'
+import type { HandMadeRecord, ProducerIdAndEpoch } from '../../support/hand-made.js'
+import { HandMade, idAndEpochOf } from '../../support/hand-made.js'
 import { batchesOf, leaseRecord, makeTopic } from '../../support/hand-writer.js'
 import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { kinds } from '../../support/kinds.js'
@@ -25,7 +25,7 @@ const longestWedgeMs = 10 * 5_000
 /** An idempotent batch in the name of `pair`, outside any transaction, as whoever may WRITE on the topic can send it. */
 async function forgeAs(
   bootstrap: readonly string[],
-  pair: Pair,
+  idAndEpoch: ProducerIdAndEpoch,
   topic: string,
   record: HandMadeRecord,
   baseSequence: number = 0,
@@ -33,7 +33,7 @@ async function forgeAs(
   const wire = await HandMade.open(bootstrap, 'none')
   try {
     const produce = (): ReturnType<HandMade['produce']> =>
-      wire.produce(pair, topic, [record], { transactional: false, baseSequence })
+      wire.produce(idAndEpoch, topic, [record], { transactional: false, baseSequence })
     let response = await produce()
     // INVALID_TXN_STATE: the marker of the leader's last transaction is not written yet.
     while (response.errorCode === 48) response = await produce()
@@ -45,7 +45,7 @@ async function forgeAs(
   }
 }
 
-const pairOfLeader = (leadership: Leadership): Pair => pairOf(leadership.token.toString())
+const idAndEpochOfLeader = (leadership: Leadership): ProducerIdAndEpoch => idAndEpochOf(leadership.token.toString())
 const recordOf = (value: string): { value: string }[] => [{ value }]
 
 describe.each(kinds())('on $name, one record', ({ name: kindName, kind }) => {
@@ -60,7 +60,7 @@ describe.each(kinds())('on $name, one record', ({ name: kindName, kind }) => {
       const role = freshName('role')
       const first = await clients.watched('first', { topic }).client.acquire(role)
       await first.send({ topic: guarded, messages: recordOf('true') })
-      await forgeAs(bootstrap, { ...pairOfLeader(first), producerEpoch: highestEpoch }, guarded, {
+      await forgeAs(bootstrap, { ...idAndEpochOfLeader(first), producerEpoch: highestEpoch }, guarded, {
         key: null,
         value: 'poison',
       })
@@ -109,8 +109,8 @@ describe.each(kinds())('on $name, one record', ({ name: kindName, kind }) => {
       const role = freshName('role')
       const leader = clients.watched('leader', { topic })
       const leadership = await leader.client.acquire(role)
-      const pair = pairOfLeader(leadership)
-      const forged = { ...pair, producerEpoch: pair.producerEpoch + 1 }
+      const idAndEpoch = idAndEpochOfLeader(leadership)
+      const forged = { ...idAndEpoch, producerEpoch: idAndEpoch.producerEpoch + 1 }
       const offset = await forgeAs(bootstrap, forged, topic, leaseRecord(role, forged, { member: 'mallory' }))
       await expect(leadership.renew()).rejects.toMatchObject({ code: 'FENCED' })
       const watcher = clients.watched('watcher', { topic })
@@ -127,13 +127,14 @@ describe.each(kinds())('on $name, one record', ({ name: kindName, kind }) => {
       const topic = await makeTopic(clients.kafka)
       const role = freshName('role')
       const leadership = await clients.watched('leader', { topic }).client.acquire(role)
-      const pair = pairOfLeader(leadership)
+      const idAndEpoch = idAndEpochOfLeader(leadership)
       const watcher = clients.watched('watcher', { topic })
       const before = who(await watcher.client.describe(role))
       const written = async (): Promise<number> =>
         (await batchesOf(clients.kafka, topic)).batches
           .filter(
-            ({ producerId, transactional, control }) => producerId === pair.producerId && transactional && !control,
+            ({ producerId, transactional, control }) =>
+              producerId === idAndEpoch.producerId && transactional && !control,
           )
           .reduce((count, { records }) => count + records.length, 0)
       const count = await written()
@@ -142,7 +143,13 @@ describe.each(kinds())('on $name, one record', ({ name: kindName, kind }) => {
         if ((message as { role: string }).role === role) renewed += 1
       }
       subscribe(diagnosticChannelName('renewed'), note)
-      const offset = await forgeAs(bootstrap, pair, topic, leaseRecord(role, pair, { member: 'mallory' }), count)
+      const offset = await forgeAs(
+        bootstrap,
+        idAndEpoch,
+        topic,
+        leaseRecord(role, idAndEpoch, { member: 'mallory' }),
+        count,
+      )
       // It renews once for having seen that, and twice for us; the first of these is taken for the forgery sent again.
       await leadership.renew()
       await leadership.renew()
@@ -168,7 +175,7 @@ describe.each(kinds())('on $name, one record', ({ name: kindName, kind }) => {
         (await leadership.send({ topic: guarded, messages: [{ value }] }))[0]?.offset
       await send('first')
       const forged = { key: null, value: 'forged' }
-      const offset = await forgeAs(bootstrap, pairOfLeader(leadership), guarded, forged, 1)
+      const offset = await forgeAs(bootstrap, idAndEpochOfLeader(leadership), guarded, forged, 1)
       expect(await send('swallowed'), 'the broker answers with the place of the forgery').toBe(offset)
       await send('last')
       const { batches } = await batchesOf(clients.kafka, guarded)

@@ -222,8 +222,8 @@ test('a coordinator dates a transaction by its own clock, and the next one measu
   cluster.createTopic(topic)
   cluster.setBrokerClock(2, -5_000)
   cluster.moveCoordinator('id', 2)
-  const pair = await clock.settle(client.bumped('id'))
-  await clock.settle(client.begin('id', pair, topic))
+  const idAndEpoch = await clock.settle(client.bumped('id'))
+  await clock.settle(client.begin('id', idAndEpoch, topic))
   const startMs = clock.wallNow() - 5_000
   await clock.advance(1_000)
   for (const [nodeId, ageMs] of [
@@ -232,7 +232,7 @@ test('a coordinator dates a transaction by its own clock, and the next one measu
   ] as const) {
     cluster.moveCoordinator('id', nodeId)
     const node = await client.broker(nodeId)
-    if (nodeId === 3) expect(await client.endTransaction('id', pair, true, { node })).toBe(0)
+    if (nodeId === 3) expect(await client.endTransaction('id', idAndEpoch, true, { node })).toBe(0)
     const listed = async (longerThanMs: number): Promise<number> =>
       (await client.send(node, { api: 'ListTransactions', states: [], longerThanMs })).transactions.length
     expect((await client.describe('id', { node })).startTimeMs).toBe(BigInt(startMs))

@@ -1,7 +1,7 @@
 /** What a pass of the cleaner leaves: holes, empty batches, tombstones and markers up to their horizon, and nothing moved. */
 import { expect, test } from 'vitest'
 import type { MemoryCluster } from '../../../src/testing/memory/cluster.js'
-import type { Pair } from '../../system/conformance/client.js'
+import type { ProducerIdAndEpoch } from '../../system/conformance/client.js'
 import { modelOf } from './model.js'
 
 const topic = 'compacted'
@@ -56,12 +56,12 @@ test('a pass goes no further than it is told', async () => {
 test('the last batch of a producer stays, empty, and a reader passes through it', async () => {
   const { clock, cluster, client } = modelOf()
   cluster.createTopic(topic, { configs })
-  const write = async (id: string, value: string): Promise<Pair> => {
-    const pair = await client.bumped(id)
-    await client.begin(id, pair, topic)
-    await client.produce(topic, [record('a', value)], { transactionalId: id, pair })
-    await client.ended(id, pair, true)
-    return pair
+  const write = async (id: string, value: string): Promise<ProducerIdAndEpoch> => {
+    const idAndEpoch = await client.bumped(id)
+    await client.begin(id, idAndEpoch, topic)
+    await client.produce(topic, [record('a', value)], { transactionalId: id, idAndEpoch })
+    await client.ended(id, idAndEpoch, true)
+    return idAndEpoch
   }
   const [first] = [await clock.settle(write('first', '1')), await clock.settle(write('second', '2'))]
   cluster.clean(topic, 0)
@@ -105,12 +105,12 @@ test('a tombstone outlives the first pass that meets it by its retention, and go
 test('a marker stays with the data of its transaction, then as long as a tombstone; aborted data goes at once', async () => {
   const { clock, cluster, client } = modelOf()
   cluster.createTopic(topic, { configs })
-  const pair = await clock.settle(client.bumped('id'))
+  const idAndEpoch = await clock.settle(client.bumped('id'))
   for (const [round, committed] of [false, true, true].entries()) {
-    await clock.settle(client.begin('id', pair, topic))
-    const batch = { transactionalId: 'id', pair, baseSequence: round }
+    await clock.settle(client.begin('id', idAndEpoch, topic))
+    const batch = { transactionalId: 'id', idAndEpoch, baseSequence: round }
     await clock.settle(client.produce(topic, [record('a', `${round}`)], batch))
-    await clock.settle(client.ended('id', pair, committed))
+    await clock.settle(client.ended('id', idAndEpoch, committed))
   }
   cluster.clean(topic, 0)
   const kept = [
@@ -132,9 +132,9 @@ test('nothing at or above the last stable offset is touched', async () => {
   cluster.createTopic(topic, { configs })
   await clock.settle(client.produce(topic, [record('a', '1')]))
   await clock.settle(client.produce(topic, [record('a', '2')]))
-  const pair = await clock.settle(client.bumped('id'))
-  await clock.settle(client.begin('id', pair, topic))
-  await clock.settle(client.produce(topic, [record('a', '3')], { transactionalId: 'id', pair }))
+  const idAndEpoch = await clock.settle(client.bumped('id'))
+  await clock.settle(client.begin('id', idAndEpoch, topic))
+  await clock.settle(client.produce(topic, [record('a', '3')], { transactionalId: 'id', idAndEpoch }))
   await clock.settle(client.produce(topic, [record('a', '4')]))
   cluster.clean(topic, 0)
   expect(shape(cluster)).toEqual([

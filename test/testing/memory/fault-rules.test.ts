@@ -102,16 +102,16 @@ test.each([
 test('every API has an answer that is a code', async () => {
   const { clock, cluster, client } = modelOf()
   cluster.createTopic(topic)
-  const pair = await clock.settle(client.bumped('id'))
+  const idAndEpoch = await clock.settle(client.bumped('id'))
   const group = 'group'
   const node = await clock.settle(client.leader(topic))
   const requests: readonly (readonly [api: string, ask: () => Promise<unknown>])[] = [
     ['InitProducerId', async () => (await client.bump('id')).errorCode],
-    ['AddPartitionsToTxn', async () => (await client.addPartitions('id', pair, [topic]))[0]],
-    ['AddOffsetsToTxn', () => client.addOffsets('id', pair, group)],
-    ['TxnOffsetCommit', () => client.commitOffset('id', pair, group, topic, 1n, { node })],
+    ['AddPartitionsToTxn', async () => (await client.addPartitions('id', idAndEpoch, [topic]))[0]],
+    ['AddOffsetsToTxn', () => client.addOffsets('id', idAndEpoch, group)],
+    ['TxnOffsetCommit', () => client.commitOffset('id', idAndEpoch, group, topic, 1n, { node })],
     ['Produce', async () => (await client.produce(topic, ['x'])).errorCode],
-    ['EndTxn', () => client.endTransaction('id', pair, true)],
+    ['EndTxn', () => client.endTransaction('id', idAndEpoch, true)],
     ['Fetch', async () => (await client.fetch(topic, 0n)).errorCode],
     ['ListOffsets', async () => (await client.listed(topic, 'latest')).errorCode],
     ['DescribeTransactions', async () => (await client.describe('id')).errorCode],

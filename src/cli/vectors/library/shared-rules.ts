@@ -88,7 +88,7 @@ export function ourFold(vector: FoldVector): FoldOutcome {
     // Whoever resigns does it under the token that it holds.
     const writer = pairs.get(decoded.role) ?? FencingToken.of(0n, 0)
     named.add(writer.producerId)
-    return { ...recordOf(BigInt(offset), unhex(key), bytes), transactional: true, ...pairOf(writer) }
+    return { ...recordOf(BigInt(offset), unhex(key), bytes), transactional: true, ...idAndEpochOf(writer) }
   })
   let state = emptyRoleState(role, { named })
   for (const record of records) {
@@ -232,12 +232,12 @@ function stateOf(
       deadline: BigInt(lease.deadline),
     })
     const readAt = monotonic(staging.leaseRead === 'now' ? vector.now : lease.granted_at)
-    const record = { ...recordOf(offset, key, value, readAt), transactional: true, ...pairOf(token) }
+    const record = { ...recordOf(offset, key, value, readAt), transactional: true, ...idAndEpochOf(token) }
     if (staging.leaseOf === 'other-port') records.push(record)
     else records.push(written(record, staging.leaseOf === 'self' ? own : incarnationOf('predecessor', -1n)))
   } else if (staging.resigned) {
     const record = recordOf(offset, key, null, monotonic(vector.now))
-    records.push({ ...record, transactional: true, ...pairOf(token) })
+    records.push({ ...record, transactional: true, ...idAndEpochOf(token) })
   }
   return records.reduce(
     (state, record) => applyRecord(state, readRecord(record)).state,
@@ -257,7 +257,7 @@ function written(record: LogRecord, incarnation: Incarnation): LogRecord {
   return { ...record, headers: [[incarnationHeader, encodeIncarnation(incarnation)]] }
 }
 
-function pairOf({ producerId, producerEpoch }: FencingToken): Pick<LogRecord, 'producerId' | 'producerEpoch'> {
+function idAndEpochOf({ producerId, producerEpoch }: FencingToken): Pick<LogRecord, 'producerId' | 'producerEpoch'> {
   return { producerId, producerEpoch }
 }
 

@@ -2,7 +2,7 @@
 import { expect } from 'vitest'
 import type { Node } from '../../../../src/kafka/requests/api-table.js'
 import { freshName } from '../../../support/kafka-suites.js'
-import type { ContractClient, Pair } from '../client.js'
+import type { ContractClient, ProducerIdAndEpoch } from '../client.js'
 import type { TargetFacts } from '../target.js'
 import { type ContractCase, hasThreeBrokers, isBefore } from './case.js'
 
@@ -15,14 +15,14 @@ export const ageCases: readonly ContractCase[] = [
     where: filtersByAge,
     body: async (client) => {
       const [id, first, second] = [freshName('id'), await client.topic(), await client.topic()]
-      const pair = await client.bumped(id)
+      const idAndEpoch = await client.bumped(id)
       for (const committed of [true, false]) {
-        const startMs = await begun(client, id, pair, first)
+        const startMs = await begun(client, id, idAndEpoch, first)
         await client.wait(200)
-        await client.begin(id, pair, second)
-        await expectAge(client, id, pair, startMs)
-        await client.ended(id, pair, committed)
-        await expectAge(client, id, pair, startMs)
+        await client.begin(id, idAndEpoch, second)
+        await expectAge(client, id, idAndEpoch, startMs)
+        await client.ended(id, idAndEpoch, committed)
+        await expectAge(client, id, idAndEpoch, startMs)
       }
     },
   },
@@ -31,13 +31,13 @@ export const ageCases: readonly ContractCase[] = [
     where: filtersByAge,
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      const startMs = await begun(client, id, pair, topic)
-      await client.ended(id, pair, true)
+      const idAndEpoch = await client.bumped(id)
+      const startMs = await begun(client, id, idAndEpoch, topic)
+      await client.ended(id, idAndEpoch, true)
       // Only a response within the millisecond of its request tells the broker's time exactly.
       const askAt = async (lessMs: number): Promise<boolean | undefined> => {
         const sentAt = now(client)
-        const listed = await isListed(client, id, pair, sentAt - startMs - lessMs)
+        const listed = await isListed(client, id, idAndEpoch, sentAt - startMs - lessMs)
         return now(client) === sentAt ? listed : undefined
       }
       await client.wait(5)
@@ -48,7 +48,7 @@ export const ageCases: readonly ContractCase[] = [
           if (listed !== undefined) expect([lessMs, listed]).toEqual([lessMs, lessMs === 1])
         }
       }
-      await expectAge(client, id, pair, startMs)
+      await expectAge(client, id, idAndEpoch, startMs)
     },
   },
   {
@@ -56,13 +56,13 @@ export const ageCases: readonly ContractCase[] = [
     where: (facts) => !isBefore(facts, 4.1),
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      let pair = await client.bumped(id)
-      await expectAge(client, id, pair, -1)
+      let idAndEpoch = await client.bumped(id)
+      await expectAge(client, id, idAndEpoch, -1)
       for (const isOpen of [false, true]) {
-        await begun(client, id, pair, topic)
-        if (!isOpen) await client.ended(id, pair, true)
-        pair = await client.bumped(id)
-        await expectAge(client, id, pair, -1)
+        await begun(client, id, idAndEpoch, topic)
+        if (!isOpen) await client.ended(id, idAndEpoch, true)
+        idAndEpoch = await client.bumped(id)
+        await expectAge(client, id, idAndEpoch, -1)
       }
     },
   },
@@ -71,9 +71,9 @@ export const ageCases: readonly ContractCase[] = [
     where: (facts) => filtersByAge(facts) && isBefore(facts, 4.1),
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      const startMs = await begun(client, id, pair, topic)
-      await client.ended(id, pair, true)
+      const idAndEpoch = await client.bumped(id)
+      const startMs = await begun(client, id, idAndEpoch, topic)
+      await client.ended(id, idAndEpoch, true)
       await expectAge(client, id, await client.bumped(id), startMs)
       expect(await client.describe(id)).toMatchObject({ state: 'Empty' })
     },
@@ -86,13 +86,13 @@ export const ageCases: readonly ContractCase[] = [
       const old = freshName('id')
       const node = await client.coordinator(old)
       const [unasked, young] = [await idAt(client, node), await idAt(client, node)]
-      const pairs = new Map<string, Pair>()
+      const pairs = new Map<string, ProducerIdAndEpoch>()
       for (const id of [old, unasked, young]) {
         if (id === young) await client.wait(500)
-        const pair = await client.bumped(id)
-        pairs.set(id, pair)
-        await client.begin(id, pair, topic)
-        await client.ended(id, pair, true)
+        const idAndEpoch = await client.bumped(id)
+        pairs.set(id, idAndEpoch)
+        await client.begin(id, idAndEpoch, topic)
+        await client.ended(id, idAndEpoch, true)
       }
       const producerIds = [old, young].map((id) => pairs.get(id)?.producerId ?? -1n)
       const youngAt = Number((await client.describe(young)).startTimeMs)
@@ -114,9 +114,9 @@ export const ageCases: readonly ContractCase[] = [
     where: (facts) => hasThreeBrokers(facts) && filtersByAge(facts),
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      const startMs = await begun(client, id, pair, topic)
-      await client.ended(id, pair, true)
+      const idAndEpoch = await client.bumped(id)
+      const startMs = await begun(client, id, idAndEpoch, topic)
+      await client.ended(id, idAndEpoch, true)
       const former = await client.coordinator(id)
       const next = await client.anotherBroker(former)
       await client.target.moveCoordinator(id, next.id)
@@ -129,7 +129,7 @@ export const ageCases: readonly ContractCase[] = [
         ({ errorCode }) => errorCode === 16,
         'the former coordinator to know it',
       )
-      expect(await isListed(client, id, pair, -1, former)).toBe(false)
+      expect(await isListed(client, id, idAndEpoch, -1, former)).toBe(false)
       await client.until(
         () => {
           client.forgetPlaces()
@@ -138,7 +138,7 @@ export const ageCases: readonly ContractCase[] = [
         (node) => node.id === next.id,
         'the new coordinator to be told',
       )
-      await expectAge(client, id, pair, startMs)
+      await expectAge(client, id, idAndEpoch, startMs)
     },
   },
 ]
@@ -156,9 +156,14 @@ async function idAt(client: ContractClient, node: Node): Promise<string> {
 }
 
 /** Begins a transaction, and gives its start. */
-async function begun(client: ContractClient, id: string, pair: Pair, topic: string): Promise<number> {
+async function begun(
+  client: ContractClient,
+  id: string,
+  idAndEpoch: ProducerIdAndEpoch,
+  topic: string,
+): Promise<number> {
   const before = now(client)
-  await client.begin(id, pair, topic)
+  await client.begin(id, idAndEpoch, topic)
   const after = now(client)
   const startMs = Number((await client.describe(id)).startTimeMs)
   expect(startMs).toBeGreaterThanOrEqual(before)
@@ -169,7 +174,7 @@ async function begun(client: ContractClient, id: string, pair: Pair, topic: stri
 async function isListed(
   client: ContractClient,
   id: string,
-  { producerId }: Pair,
+  { producerId }: ProducerIdAndEpoch,
   longerThanMs: number,
   node?: Node,
 ): Promise<boolean> {
@@ -183,12 +188,17 @@ async function isListed(
 }
 
 /** The id has this start, and is listed for exactly the durations that have passed since. */
-async function expectAge(client: ContractClient, id: string, pair: Pair, startMs: number): Promise<void> {
+async function expectAge(
+  client: ContractClient,
+  id: string,
+  idAndEpoch: ProducerIdAndEpoch,
+  startMs: number,
+): Promise<void> {
   expect(await client.describe(id)).toMatchObject({ errorCode: 0, startTimeMs: BigInt(startMs) })
   for (const moreMs of [-100, -1, 0, 20, hourMs]) {
     const sentAt = now(client)
     const longerThanMs = Math.max(0, sentAt - startMs + moreMs)
-    const listed = await isListed(client, id, pair, longerThanMs)
+    const listed = await isListed(client, id, idAndEpoch, longerThanMs)
     if (listed) expect(now(client) - startMs).toBeGreaterThan(longerThanMs)
     else expect(sentAt - startMs).toBeLessThanOrEqual(longerThanMs)
   }

@@ -1,7 +1,7 @@
 /** InitProducerId: what mints, what repeats, what is refused, and what an exhausted epoch makes (R1, R2, R4). */
 import { expect } from 'vitest'
 import { freshName } from '../../../support/kafka-suites.js'
-import { later, noPair } from '../client.js'
+import { later, noIdAndEpoch } from '../client.js'
 import { type ContractCase, isBefore } from './case.js'
 
 const lastEpoch = 32_766
@@ -44,10 +44,10 @@ export const bumpCases: readonly ContractCase[] = [
       await client.bumped(id, later(first))
       const wrong = [first, later(first, 3), { producerId: foreign, producerEpoch: 2 }]
       for (const expected of wrong) {
-        expect(await client.bump(id, expected)).toEqual({ errorCode: 90, ...noPair })
+        expect(await client.bump(id, expected)).toEqual({ errorCode: 90, ...noIdAndEpoch })
         const request = { api: 'InitProducerId', transactionalId: id, transactionTimeoutMs: 60_000 } as const
         const response = await client.target.other.ask(await client.coordinator(id), { ...request, ...expected }, 3)
-        expect(response).toEqual({ errorCode: 47, ...noPair })
+        expect(response).toEqual({ errorCode: 47, ...noIdAndEpoch })
       }
       expect(await client.bumped(id)).toEqual(later(first, 3))
     },
@@ -93,7 +93,7 @@ export const bumpCases: readonly ContractCase[] = [
       const first = await client.bumped(id)
       await client.begin(id, first, topic)
       await client.write(id, first, topic, ['open'])
-      expect(await client.bump(id)).toEqual({ errorCode: 51, ...noPair })
+      expect(await client.bump(id)).toEqual({ errorCode: 51, ...noIdAndEpoch })
       const by = isDoubleFence(client.target.facts) ? 3 : 2
       expect(await client.bumped(id)).toEqual(later(first, by))
       const [, marker] = await client.log(topic)
@@ -105,7 +105,12 @@ export const bumpCases: readonly ContractCase[] = [
     body: async (client) => {
       const id = freshName('id')
       const first = await client.bumped(id)
-      const request = { api: 'InitProducerId', transactionalId: id, transactionTimeoutMs: 60_000, ...noPair } as const
+      const request = {
+        api: 'InitProducerId',
+        transactionalId: id,
+        transactionTimeoutMs: 60_000,
+        ...noIdAndEpoch,
+      } as const
       const response = await client.target.other.ask(await client.coordinator(id), request, 1)
       expect(response).toEqual({ errorCode: 0, ...later(first) })
     },
@@ -115,9 +120,9 @@ export const bumpCases: readonly ContractCase[] = [
     body: async (client) => {
       const id = freshName('id')
       for (const timeoutMs of [0, -1, 900_001]) {
-        expect(await client.bump(id, noPair, { timeoutMs })).toEqual({ errorCode: 50, ...noPair })
+        expect(await client.bump(id, noIdAndEpoch, { timeoutMs })).toEqual({ errorCode: 50, ...noIdAndEpoch })
       }
-      expect(await client.bumped(id, noPair, 900_000)).toMatchObject({ producerEpoch: 0 })
+      expect(await client.bumped(id, noIdAndEpoch, 900_000)).toMatchObject({ producerEpoch: 0 })
     },
   },
   {
@@ -128,7 +133,7 @@ export const bumpCases: readonly ContractCase[] = [
       const node = await client.coordinator(id)
       expect(await client.bump(id, { producerId, producerEpoch: -1 })).toMatchObject({ errorCode: 42 })
       expect(await client.bump(id, { producerId: -1n, producerEpoch: 0 })).toMatchObject({ errorCode: 42 })
-      expect(await client.bump('', noPair, { node })).toMatchObject({ errorCode: 42 })
+      expect(await client.bump('', noIdAndEpoch, { node })).toMatchObject({ errorCode: 42 })
       expect(await client.bumped(id)).toEqual({ producerId, producerEpoch: 1 })
     },
   },
@@ -147,7 +152,9 @@ export const bumpCases: readonly ContractCase[] = [
       expect(next.producerId).not.toBe(producerId)
       expect(await client.endTransaction(id, last, true)).toBe(49)
       expect(await client.addPartitions(id, last, [topic])).toEqual([49])
-      expect(await client.produce(topic, ['old'], { transactionalId: id, pair: last })).toMatchObject({ errorCode: 49 })
+      expect(await client.produce(topic, ['old'], { transactionalId: id, idAndEpoch: last })).toMatchObject({
+        errorCode: 49,
+      })
       expect(await client.bump(id, last)).toMatchObject({ errorCode: 90 })
     },
   },

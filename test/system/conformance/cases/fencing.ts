@@ -1,22 +1,22 @@
 /** What a deposed holder is told, by request and version, and what one is told whose id is not known (R7). */
 import { expect } from 'vitest'
 import { freshName } from '../../../support/kafka-suites.js'
-import { type ContractClient, later, noPair, only, type Pair } from '../client.js'
+import { type ContractClient, later, noIdAndEpoch, only, type ProducerIdAndEpoch } from '../client.js'
 import { type ContractCase, isBefore, verifiesOffsets, verifiesRecords } from './case.js'
 import { isDoubleFence } from './epoch-bumps.js'
 
 interface Standing {
   readonly id: string
-  readonly pair: Pair
+  readonly idAndEpoch: ProducerIdAndEpoch
   readonly topic: string
 }
 
 /** Every code that a holder of `pair` is told, by request and version. */
-async function codesOf(client: ContractClient, { id, pair, topic }: Standing): Promise<Record<string, number>> {
+async function codesOf(client: ContractClient, { id, idAndEpoch, topic }: Standing): Promise<Record<string, number>> {
   const { other, facts } = client.target
   const node = await client.coordinator(id)
   const leader = await client.leader(topic)
-  const identity = { transactionalId: id, ...pair }
+  const identity = { transactionalId: id, ...idAndEpoch }
   const topics = [{ topic, partitions: [0] }]
   const endOf = async (committed: boolean, version: number): Promise<number> =>
     (await other.ask(node, { api: 'EndTxn', ...identity, committed }, version)).errorCode
@@ -25,7 +25,7 @@ async function codesOf(client: ContractClient, { id, pair, topic }: Standing): P
     return only(only(response.topics).partitions).errorCode
   }
   const batch = {
-    ...pair,
+    ...idAndEpoch,
     baseSequence: 0,
     transactional: true,
     records: [{ key: null, value: Buffer.from('late'), headers: [], timestamp: 0n }],
@@ -37,18 +37,18 @@ async function codesOf(client: ContractClient, { id, pair, topic }: Standing): P
   const group = freshName('group')
   const knowsVersion5 = !isBefore(facts, 4)
   return {
-    'AddPartitionsToTxn 3': only(await client.addPartitions(id, pair, [topic])),
+    'AddPartitionsToTxn 3': only(await client.addPartitions(id, idAndEpoch, [topic])),
     'AddPartitionsToTxn 1': await addOf(1),
-    'AddOffsetsToTxn 3': await client.addOffsets(id, pair, group),
-    'Produce 9': (await client.produce(topic, ['late'], { transactionalId: id, pair })).errorCode,
+    'AddOffsetsToTxn 3': await client.addOffsets(id, idAndEpoch, group),
+    'Produce 9': (await client.produce(topic, ['late'], { transactionalId: id, idAndEpoch })).errorCode,
     'Produce 7': await produceOf(7),
     ...(isBefore(facts, 3.8) ? {} : { 'Produce 11': await produceOf(11) }),
-    'EndTxn 4, commit': await client.endTransaction(id, pair, true),
-    'EndTxn 4, abort': await client.endTransaction(id, pair, false),
+    'EndTxn 4, commit': await client.endTransaction(id, idAndEpoch, true),
+    'EndTxn 4, abort': await client.endTransaction(id, idAndEpoch, false),
     'EndTxn 1, commit': await endOf(true, 1),
     'EndTxn 1, abort': await endOf(false, 1),
     ...(knowsVersion5 ? { 'EndTxn 5, commit': await endOf(true, 5), 'EndTxn 5, abort': await endOf(false, 5) } : {}),
-    'TxnOffsetCommit 3': await client.commitOffset(id, pair, group, topic, 1n),
+    'TxnOffsetCommit 3': await client.commitOffset(id, idAndEpoch, group, topic, 1n),
   }
 }
 
@@ -82,9 +82,9 @@ export const fencingCases: readonly ContractCase[] = [
     name: 'fences whoever held the id before the last mint, by request and version',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
+      const idAndEpoch = await client.bumped(id)
       const successor = await client.bumped(id)
-      expect(await codesOf(client, { id, pair, topic })).toEqual(fenceOf(client, false))
+      expect(await codesOf(client, { id, idAndEpoch, topic })).toEqual(fenceOf(client, false))
       await expectNoCommit(client, topic)
       expect(await client.describe(id)).toMatchObject({ state: 'Empty', ...successor })
     },
@@ -93,11 +93,11 @@ export const fencingCases: readonly ContractCase[] = [
     name: 'fences whoever had a transaction open that the mint aborted, and leaves nothing of it to readers',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      await client.begin(id, pair, topic)
-      await client.write(id, pair, topic, ['open'])
+      const idAndEpoch = await client.bumped(id)
+      await client.begin(id, idAndEpoch, topic)
+      await client.write(id, idAndEpoch, topic, ['open'])
       await client.bumped(id)
-      expect(await codesOf(client, { id, pair, topic })).toEqual(fenceOf(client))
+      expect(await codesOf(client, { id, idAndEpoch, topic })).toEqual(fenceOf(client))
       const log = await client.log(topic)
       expect(log.map(({ control }) => control)).toEqual([undefined, 'abort'])
       expect((await client.stable(topic)).offset).toBe(2n)
@@ -107,14 +107,14 @@ export const fencingCases: readonly ContractCase[] = [
     name: 'fences the old holder in the middle of the new one’s transaction, which is not disturbed',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      await client.begin(id, pair, topic)
-      await client.write(id, pair, topic, ['first'])
-      await client.ended(id, pair, true)
+      const idAndEpoch = await client.bumped(id)
+      await client.begin(id, idAndEpoch, topic)
+      await client.write(id, idAndEpoch, topic, ['first'])
+      await client.ended(id, idAndEpoch, true)
       const successor = await client.bumped(id)
       await client.begin(id, successor, topic)
       await client.write(id, successor, topic, ['second'])
-      expect(await codesOf(client, { id, pair, topic })).toEqual(fenceOf(client))
+      expect(await codesOf(client, { id, idAndEpoch, topic })).toEqual(fenceOf(client))
       await client.ended(id, successor, true)
       const log = await client.log(topic)
       expect(log.map(({ control, producerEpoch }) => [control, producerEpoch])).toEqual([
@@ -130,8 +130,8 @@ export const fencingCases: readonly ContractCase[] = [
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       // One that another id has, so that nothing of it can be guessed from its number.
-      const pair = await client.bumped(freshName('id'))
-      const told = await codesOf(client, { id, pair, topic })
+      const idAndEpoch = await client.bumped(freshName('id'))
+      const told = await codesOf(client, { id, idAndEpoch, topic })
       const refusals = Object.entries(fenceOf(client, false)).map(([request, code]) => [request, code === 0 ? 0 : 49])
       expect(told).toEqual(Object.fromEntries(refusals))
       await expectNoCommit(client, topic)
@@ -142,25 +142,25 @@ export const fencingCases: readonly ContractCase[] = [
     name: 'fences a pair of a later epoch, answers 49 to one of another producer id and 42 without a transactional id',
     body: async (client) => {
       const [id, topic, group] = [freshName('id'), await client.topic(), freshName('group')]
-      const pair = await client.bumped(id)
+      const idAndEpoch = await client.bumped(id)
       const node = await client.coordinator(id)
       const [records, offsets] = [verifiesRecords(client.target.facts), verifiesOffsets(client.target.facts)]
-      const [above, other] = [later(pair), { ...pair, producerId: pair.producerId + 1_000_000n }]
+      const [above, other] = [later(idAndEpoch), { ...idAndEpoch, producerId: idAndEpoch.producerId + 1_000_000n }]
       expect(await client.addPartitions(id, above, [topic])).toEqual([90])
       expect(await client.endTransaction(id, above, true)).toBe(90)
-      expect(await client.produce(topic, ['x'], { transactionalId: id, pair: above })).toMatchObject({
+      expect(await client.produce(topic, ['x'], { transactionalId: id, idAndEpoch: above })).toMatchObject({
         errorCode: records ? 47 : 0,
       })
       expect(await client.commitOffset(id, above, group, topic, 1n)).toBe(offsets ? 47 : 0)
       expect(await client.addPartitions(id, other, [topic])).toEqual([49])
       expect(await client.addOffsets(id, other, group)).toBe(49)
       expect(await client.endTransaction(id, other, true)).toBe(49)
-      expect(await client.produce(topic, ['x'], { transactionalId: id, pair: other })).toMatchObject({
+      expect(await client.produce(topic, ['x'], { transactionalId: id, idAndEpoch: other })).toMatchObject({
         errorCode: records ? 49 : 0,
       })
       expect(await client.commitOffset(id, other, group, topic, 1n)).toBe(offsets ? 49 : 0)
-      expect(await client.addPartitions('', pair, [topic], { node })).toEqual([42])
-      expect(await client.endTransaction('', pair, true, { node })).toBe(42)
+      expect(await client.addPartitions('', idAndEpoch, [topic], { node })).toEqual([42])
+      expect(await client.endTransaction('', idAndEpoch, true, { node })).toBe(42)
       expect(await client.describe('', { node })).toMatchObject({ errorCode: 42 })
     },
   },
@@ -191,8 +191,8 @@ export const fencingCases: readonly ContractCase[] = [
       const [id, topic] = [freshName('id'), await client.topic()]
       const first = await client.bumped(id)
       const node = await client.coordinator(id)
-      const end = (pair: Pair, committed: boolean): Promise<unknown> =>
-        client.target.other.ask(node, { api: 'EndTxn', transactionalId: id, ...pair, committed }, 5)
+      const end = (idAndEpoch: ProducerIdAndEpoch, committed: boolean): Promise<unknown> =>
+        client.target.other.ask(node, { api: 'EndTxn', transactionalId: id, ...idAndEpoch, committed }, 5)
       await client.begin(id, first, topic)
       await client.write(id, first, topic, ['one'])
       expect(await end(first, true)).toEqual({ errorCode: 0, ...later(first) })
@@ -213,12 +213,12 @@ export const fencingCases: readonly ContractCase[] = [
     where: (facts) => facts.transactionVersion === 0 && !isBefore(facts, 4),
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      const request = { api: 'EndTxn', transactionalId: id, ...pair, committed: true } as const
-      await client.begin(id, pair, topic)
+      const idAndEpoch = await client.bumped(id)
+      const request = { api: 'EndTxn', transactionalId: id, ...idAndEpoch, committed: true } as const
+      await client.begin(id, idAndEpoch, topic)
       const response = await client.target.other.ask(await client.coordinator(id), request, 5)
-      expect(response).toEqual({ errorCode: 35, ...noPair })
-      expect(await client.describe(id)).toMatchObject({ state: 'Ongoing', ...pair })
+      expect(response).toEqual({ errorCode: 35, ...noIdAndEpoch })
+      expect(await client.describe(id)).toMatchObject({ state: 'Ongoing', ...idAndEpoch })
       expect(await client.log(topic)).toEqual([])
     },
   },
@@ -226,15 +226,15 @@ export const fencingCases: readonly ContractCase[] = [
     name: 'lets the pair before a fence be swapped where its transaction.version is 2, and refuses it where it is 0',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      await client.begin(id, pair, topic)
+      const idAndEpoch = await client.bumped(id)
+      await client.begin(id, idAndEpoch, topic)
       expect(await client.bump(id)).toMatchObject({ errorCode: 51 })
       await client.finished(id)
       const { facts } = client.target
-      const response = await client.bump(id, pair)
+      const response = await client.bump(id, idAndEpoch)
       if (facts.transactionVersion === 0) expect(response).toMatchObject({ errorCode: 90 })
       else if (isDoubleFence(facts)) expect(response).toMatchObject({ errorCode: 90 })
-      else expect(response).toEqual({ errorCode: 0, ...later(pair) })
+      else expect(response).toEqual({ errorCode: 0, ...later(idAndEpoch) })
     },
   },
 ]

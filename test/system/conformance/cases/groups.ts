@@ -433,20 +433,27 @@ export const groupCases: readonly ContractCase[] = [
       const [id, topic] = [freshName('id'), await client.topic()]
       const [member] = await settledMember(client)
       const { groupId, memberId } = member
-      const pair = await client.bumped(id)
+      const idAndEpoch = await client.bumped(id)
       const node = await client.coordinator(groupId, 'group')
       const commit = async (named: { readonly generationId?: number; readonly memberId?: string }) => {
         const topics = [{ topic, partitions: [{ partition: 0, offset: 3n, metadata: null }] }]
-        const request = { api: 'TxnOffsetCommit', transactionalId: id, groupId, ...pair, ...named, topics } as const
+        const request = {
+          api: 'TxnOffsetCommit',
+          transactionalId: id,
+          groupId,
+          ...idAndEpoch,
+          ...named,
+          topics,
+        } as const
         const response = await client.target.other.ask(node, request, 3)
         return response.topics[0]?.partitions[0]?.errorCode
       }
-      expect(await client.addOffsets(id, pair, groupId)).toBe(0)
+      expect(await client.addOffsets(id, idAndEpoch, groupId)).toBe(0)
       expect(await commit({ generationId: 0, memberId })).toBe(22)
       expect(await commit({ generationId: 1, memberId: 'nobody' })).toBe(25)
       expect(await commit({ generationId: 1, memberId })).toBe(0)
       expect(await commit({})).toBe(0)
-      await client.ended(id, pair, true)
+      await client.ended(id, idAndEpoch, true)
       expect(await client.committedOffset(groupId, topic)).toBe(3n)
     },
   },

@@ -77,13 +77,13 @@ export const logCases: readonly ContractCase[] = [
     body: async (client) => {
       const id = freshName('id')
       const topics = [await client.topic({ 'message.timestamp.type': 'LogAppendTime' }), await client.topic()]
-      const pair = await client.bumped(id)
+      const idAndEpoch = await client.bumped(id)
       const old = client.now() - 600_000n
       for (const topic of topics) {
-        await client.begin(id, pair, topic)
-        await client.produce(topic, [{ value: Buffer.from('x'), timestamp: old }], { transactionalId: id, pair })
+        await client.begin(id, idAndEpoch, topic)
+        await client.produce(topic, [{ value: Buffer.from('x'), timestamp: old }], { transactionalId: id, idAndEpoch })
       }
-      await client.ended(id, pair, true)
+      await client.ended(id, idAndEpoch, true)
       const isNow = (time: bigint | undefined): boolean =>
         Math.abs(Number(time) - client.target.runtime.wallNow()) < 30_000
       const logs = await Promise.all(topics.map((topic) => client.log(topic)))
@@ -99,15 +99,15 @@ export const logCases: readonly ContractCase[] = [
     name: 'shows a marker as one control batch of its producer, without records',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
+      const idAndEpoch = await client.bumped(id)
       for (const [round, committed] of [true, false].entries()) {
-        await client.begin(id, pair, topic)
-        await client.write(id, pair, topic, ['x'], round)
-        await client.ended(id, pair, committed)
+        await client.begin(id, idAndEpoch, topic)
+        await client.write(id, idAndEpoch, topic, ['x'], round)
+        await client.ended(id, idAndEpoch, committed)
       }
       const log = await client.log(topic)
-      expect(log[0]).toMatchObject({ ...pair, transactional: true, control: undefined })
-      const marker = { ...pair, partitionLeaderEpoch: 0, transactional: true, records: [] }
+      expect(log[0]).toMatchObject({ ...idAndEpoch, transactional: true, control: undefined })
+      const marker = { ...idAndEpoch, partitionLeaderEpoch: 0, transactional: true, records: [] }
       expect(log[1]).toMatchObject({ ...marker, baseOffset: 1n, lastOffset: 1n, control: 'commit' })
       expect(log[3]).toMatchObject({ ...marker, baseOffset: 3n, lastOffset: 3n, control: 'abort' })
     },
@@ -229,17 +229,17 @@ export const logCases: readonly ContractCase[] = [
       const [nothing, waitedMs] = await timed(client.fetch(topic, 0n, { maxWaitMs: 300 }))
       expect(nothing).toMatchObject({ errorCode: 0, batches: [] })
       expect(waitedMs).toBeGreaterThanOrEqual(290)
-      const pair = await client.bumped(id)
-      await client.begin(id, pair, topic)
+      const idAndEpoch = await client.bumped(id)
+      await client.begin(id, idAndEpoch, topic)
       const waking = timed(client.fetch(topic, 0n, { maxWaitMs: 10_000 }))
       await client.wait(20)
-      await client.write(id, pair, topic, ['waited for'])
+      await client.write(id, idAndEpoch, topic, ['waited for'])
       const [woken, wokenMs] = await waking
       expect(only(woken.batches)).toMatchObject({ baseOffset: 0n })
       expect(wokenMs).toBeLessThan(8_000)
       const marking = timed(client.fetch(topic, 1n, { maxWaitMs: 10_000 }))
       await client.wait(20)
-      expect(await client.endTransaction(id, pair, true)).toBe(0)
+      expect(await client.endTransaction(id, idAndEpoch, true)).toBe(0)
       const [marked, markedMs] = await marking
       expect(only(marked.batches)).toMatchObject({ baseOffset: 1n, control: 'commit' })
       expect(markedMs).toBeLessThan(8_000)

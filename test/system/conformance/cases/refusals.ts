@@ -51,11 +51,11 @@ export const refusalCases: readonly ContractCase[] = [
     name: 'refuses a batch of a producer without a sequence with 87',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      await client.begin(id, pair, topic)
-      const refused = await client.produce(topic, ['x'], { transactionalId: id, pair, baseSequence: -1 })
+      const idAndEpoch = await client.bumped(id)
+      await client.begin(id, idAndEpoch, topic)
+      const refused = await client.produce(topic, ['x'], { transactionalId: id, idAndEpoch, baseSequence: -1 })
       expect(refused).toMatchObject({ errorCode: 87, baseOffset: -1n })
-      await client.ended(id, pair, false)
+      await client.ended(id, idAndEpoch, false)
     },
   },
   {
@@ -71,8 +71,8 @@ export const refusalCases: readonly ContractCase[] = [
     where: verifiesRecords,
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic({ 'cleanup.policy': 'compact' })]
-      const pair = await client.bumped(id)
-      const early = { transactionalId: id, pair }
+      const idAndEpoch = await client.bumped(id)
+      const early = { transactionalId: id, idAndEpoch }
       expect(await client.produce(topic, ['without a key'], early)).toMatchObject({ errorCode: 48 })
       await client.bumped(id)
       expect(await client.produce(topic, ['x'.repeat(2_000_000)], early)).toMatchObject({ errorCode: 47 })
@@ -107,9 +107,9 @@ export const refusalCases: readonly ContractCase[] = [
     name: 'refuses a transactional batch of a pair without its id with 53, and under another id',
     body: async (client) => {
       const [id, other, topic] = [freshName('id'), freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
+      const idAndEpoch = await client.bumped(id)
       await client.bumped(other)
-      const forged = { pair, transactional: true }
+      const forged = { idAndEpoch, transactional: true }
       expect(await client.produce(topic, ['x'], { transactionalId: null, ...forged })).toMatchObject({ errorCode: 53 })
       if (verifiesRecords(client.target.facts))
         expect(await client.produce(topic, ['x'], { transactionalId: other, ...forged })).toMatchObject({
@@ -122,22 +122,24 @@ export const refusalCases: readonly ContractCase[] = [
     name: 'takes an idempotent batch in the name of a transaction’s holder, with its next sequence, and shows it at once',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      await client.begin(id, pair, topic)
-      await client.write(id, pair, topic, ['own'])
-      const forged = { pair, transactional: false, baseSequence: 1 }
+      const idAndEpoch = await client.bumped(id)
+      await client.begin(id, idAndEpoch, topic)
+      await client.write(id, idAndEpoch, topic, ['own'])
+      const forged = { idAndEpoch, transactional: false, baseSequence: 1 }
       expect(await client.produce(topic, ['too early'], forged)).toMatchObject({ errorCode: 48 })
-      await client.ended(id, pair, true)
+      await client.ended(id, idAndEpoch, true)
       expect(await client.produce(topic, ['forged'], forged)).toMatchObject({ errorCode: 0, baseOffset: 2n })
-      expect((await client.log(topic))[2]).toMatchObject({ ...pair, transactional: false })
+      expect((await client.log(topic))[2]).toMatchObject({ ...idAndEpoch, transactional: false })
       expect((await client.stable(topic)).offset).toBe(3n)
-      await client.begin(id, pair, topic)
+      await client.begin(id, idAndEpoch, topic)
       // What its holder sends next is taken for a repetition of the forged one.
-      expect(await client.produce(topic, ['lost'], { transactionalId: id, pair, baseSequence: 1 })).toMatchObject({
-        errorCode: 0,
-        baseOffset: 2n,
-      })
-      await client.ended(id, pair, true)
+      expect(await client.produce(topic, ['lost'], { transactionalId: id, idAndEpoch, baseSequence: 1 })).toMatchObject(
+        {
+          errorCode: 0,
+          baseOffset: 2n,
+        },
+      )
+      await client.ended(id, idAndEpoch, true)
     },
   },
   {
@@ -145,16 +147,18 @@ export const refusalCases: readonly ContractCase[] = [
     where: verifiesRecords,
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      const forged = { pair: later(pair), transactional: false, baseSequence: 0 }
+      const idAndEpoch = await client.bumped(id)
+      const forged = { idAndEpoch: later(idAndEpoch), transactional: false, baseSequence: 0 }
       expect(await client.produce(topic, ['forged'], forged)).toMatchObject({ errorCode: 0 })
       const elsewhere = await client.topic()
-      await client.begin(id, pair, elsewhere)
-      await client.ended(id, pair, true)
+      await client.begin(id, idAndEpoch, elsewhere)
+      await client.ended(id, idAndEpoch, true)
       const next = await client.bumped(id)
       const last = await client.bumped(id)
       await client.begin(id, last, topic)
-      expect(await client.produce(topic, ['old'], { transactionalId: id, pair: next })).toMatchObject({ errorCode: 47 })
+      expect(await client.produce(topic, ['old'], { transactionalId: id, idAndEpoch: next })).toMatchObject({
+        errorCode: 47,
+      })
       expect(await client.write(id, last, topic, ['mine'])).toBe(1n)
       await client.ended(id, last, true)
     },
@@ -163,12 +167,18 @@ export const refusalCases: readonly ContractCase[] = [
     name: 'never ends a transaction over a partition where somebody wrote under the highest epoch, and mints never again',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      const forged = { pair: { ...pair, producerEpoch: highestEpoch }, transactional: false, baseSequence: 0 }
+      const idAndEpoch = await client.bumped(id)
+      const forged = {
+        idAndEpoch: { ...idAndEpoch, producerEpoch: highestEpoch },
+        transactional: false,
+        baseSequence: 0,
+      }
       expect(await client.produce(topic, ['poison'], forged)).toMatchObject({ errorCode: 0 })
-      await client.begin(id, pair, topic)
-      expect(await client.produce(topic, ['mine'], { transactionalId: id, pair })).toMatchObject({ errorCode: 47 })
-      expect(await client.endTransaction(id, pair, true)).toBe(0)
+      await client.begin(id, idAndEpoch, topic)
+      expect(await client.produce(topic, ['mine'], { transactionalId: id, idAndEpoch })).toMatchObject({
+        errorCode: 47,
+      })
+      expect(await client.endTransaction(id, idAndEpoch, true)).toBe(0)
       for (let tries = 0; tries < wedgeTries; tries += 1) {
         expect(await client.bump(id)).toMatchObject({ errorCode: 51 })
         await client.wait(20)

@@ -10,19 +10,19 @@ export const severalBrokersCases: readonly ContractCase[] = [
     where: hasThreeBrokers,
     body: async (client) => {
       const [id, topic, group] = [freshName('id'), await client.topic(), freshName('group')]
-      const pair = await client.bumped(id)
+      const idAndEpoch = await client.bumped(id)
       const node = await client.anotherBroker(await client.coordinator(id))
       expect(await client.bump(id, undefined, { node })).toMatchObject({ errorCode: 16, producerId: -1n })
-      expect(await client.addPartitions(id, pair, [topic], { node })).toEqual([16])
-      const addOffsets = { api: 'AddOffsetsToTxn', transactionalId: id, ...pair, groupId: group } as const
+      expect(await client.addPartitions(id, idAndEpoch, [topic], { node })).toEqual([16])
+      const addOffsets = { api: 'AddOffsetsToTxn', transactionalId: id, ...idAndEpoch, groupId: group } as const
       expect(await client.send(node, addOffsets)).toMatchObject({ errorCode: 16 })
-      expect(await client.endTransaction(id, pair, true, { node })).toBe(16)
+      expect(await client.endTransaction(id, idAndEpoch, true, { node })).toBe(16)
       expect(await client.describe(id, { node })).toMatchObject({ errorCode: 16, transactionalId: id })
       const list = { api: 'ListTransactions', states: [], longerThanMs: -1 } as const
       const listed = (await client.send(node, list)).transactions.map(({ transactionalId }) => transactionalId)
       expect(listed).not.toContain(id)
       const elsewhere = await client.anotherBroker(await client.coordinator(group, 'group'))
-      expect(await client.commitOffset(id, pair, group, topic, 1n, { node: elsewhere })).toBe(16)
+      expect(await client.commitOffset(id, idAndEpoch, group, topic, 1n, { node: elsewhere })).toBe(16)
     },
   },
   {
@@ -44,9 +44,9 @@ export const severalBrokersCases: readonly ContractCase[] = [
     where: hasThreeBrokers,
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      await client.begin(id, pair, topic)
-      await client.write(id, pair, topic, ['first'])
+      const idAndEpoch = await client.bumped(id)
+      await client.begin(id, idAndEpoch, topic)
+      await client.write(id, idAndEpoch, topic, ['first'])
       const node = await client.anotherBroker(await client.leader(topic))
       expect(await client.produce(topic, ['x'], { node })).toMatchObject({ errorCode: 6, baseOffset: -1n })
       expect(await client.listed(topic, 'latest', { node })).toMatchObject({ errorCode: 6, offset: -1n })
@@ -60,8 +60,11 @@ export const severalBrokersCases: readonly ContractCase[] = [
       expect(await client.fetch(topic, 0n, { node, currentLeaderEpoch: 7 })).toMatchObject({ errorCode: 75 })
       expect(await client.fetch(topic, 50n, { node })).toMatchObject({ errorCode: 1 })
       const request = { api: 'DescribeProducers', topic, partitions: [0] } as const
-      expect(only((await client.send(node, request)).partitions)).toMatchObject({ errorCode: 0, producers: [pair] })
-      await client.ended(id, pair, true)
+      expect(only((await client.send(node, request)).partitions)).toMatchObject({
+        errorCode: 0,
+        producers: [idAndEpoch],
+      })
+      await client.ended(id, idAndEpoch, true)
     },
   },
   {
@@ -70,9 +73,9 @@ export const severalBrokersCases: readonly ContractCase[] = [
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       const old = await client.leader(topic)
-      const pair = await client.bumped(id)
-      await client.begin(id, pair, topic)
-      await client.write(id, pair, topic, ['before'])
+      const idAndEpoch = await client.bumped(id)
+      await client.begin(id, idAndEpoch, topic)
+      await client.write(id, idAndEpoch, topic, ['before'])
       const next = await client.anotherBroker(old)
       await client.target.moveLeader(topic, 0, next.id)
       // Each broker learns of it in its own time.
@@ -106,9 +109,9 @@ export const severalBrokersCases: readonly ContractCase[] = [
       expect(atOld).toMatchObject({ errorCode: 6 })
 
       // The transaction goes on, and a repetition of what the old leader took is known as one.
-      expect(await client.write(id, pair, topic, ['before'])).toBe(0n)
-      expect(await client.write(id, pair, topic, ['after'], 1)).toBe(1n)
-      await client.ended(id, pair, true)
+      expect(await client.write(id, idAndEpoch, topic, ['before'])).toBe(0n)
+      expect(await client.write(id, idAndEpoch, topic, ['after'], 1)).toBe(1n)
+      await client.ended(id, idAndEpoch, true)
       const log = await client.log(topic)
       expect(log.map(({ partitionLeaderEpoch }) => partitionLeaderEpoch)).toEqual([0, current, current])
       const cutBack = await client.fetch(topic, 3n, { lastFetchedEpoch: 0 })

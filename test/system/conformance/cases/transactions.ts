@@ -2,8 +2,8 @@
 import { expect } from 'vitest'
 import type { ApiResponse } from '../../../../src/kafka/requests/api-table.js'
 import { freshName } from '../../../support/kafka-suites.js'
-import type { ContractClient, Pair } from '../client.js'
-import { later, only, pairOf } from '../client.js'
+import type { ContractClient, ProducerIdAndEpoch } from '../client.js'
+import { idAndEpochOf, later, only } from '../client.js'
 import { type ContractCase, isBefore, verifiesOffsets, verifiesRecords } from './case.js'
 import { isDoubleFence } from './epoch-bumps.js'
 
@@ -13,14 +13,14 @@ export const transactionCases: readonly ContractCase[] = [
     body: async (client) => {
       const id = freshName('id')
       const [written, empty] = [await client.topic(), await client.topic()]
-      const pair = await client.bumped(id)
-      await client.begin(id, pair, written)
-      await client.begin(id, pair, empty)
-      expect(await client.write(id, pair, written, ['one', 'two'])).toBe(0n)
-      await client.ended(id, pair, true)
-      await client.begin(id, pair, written)
-      expect(await client.write(id, pair, written, ['three'], 2)).toBe(3n)
-      await client.ended(id, pair, false)
+      const idAndEpoch = await client.bumped(id)
+      await client.begin(id, idAndEpoch, written)
+      await client.begin(id, idAndEpoch, empty)
+      expect(await client.write(id, idAndEpoch, written, ['one', 'two'])).toBe(0n)
+      await client.ended(id, idAndEpoch, true)
+      await client.begin(id, idAndEpoch, written)
+      expect(await client.write(id, idAndEpoch, written, ['three'], 2)).toBe(3n)
+      await client.ended(id, idAndEpoch, false)
       expect((await client.log(written)).map(({ baseOffset, control }) => [baseOffset, control])).toEqual([
         [0n, undefined],
         [2n, 'commit'],
@@ -33,7 +33,7 @@ export const transactionCases: readonly ContractCase[] = [
       expect(await client.stable(written)).toEqual({
         offset: 5n,
         highWatermark: 5n,
-        aborted: [{ producerId: pair.producerId, firstOffset: 3n }],
+        aborted: [{ producerId: idAndEpoch.producerId, firstOffset: 3n }],
       })
     },
   },
@@ -41,12 +41,12 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'keeps the epoch through transactions that EndTxn 4 ends',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
+      const idAndEpoch = await client.bumped(id)
       for (let round = 0; round < 5; round += 1) {
-        await client.begin(id, pair, topic)
-        await client.write(id, pair, topic, [`${round}`], round)
-        await client.ended(id, pair, round % 2 === 0)
-        expect(await client.describe(id)).toMatchObject(pair)
+        await client.begin(id, idAndEpoch, topic)
+        await client.write(id, idAndEpoch, topic, [`${round}`], round)
+        await client.ended(id, idAndEpoch, round % 2 === 0)
+        expect(await client.describe(id)).toMatchObject(idAndEpoch)
       }
       expect((await client.log(topic)).map(({ producerEpoch }) => producerEpoch)).toEqual(Array(10).fill(0))
     },
@@ -55,22 +55,22 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'refuses to end a transaction that was not begun, with 48',
     body: async (client) => {
       const id = freshName('id')
-      const pair = await client.bumped(id)
-      expect(await client.endTransaction(id, pair, true)).toBe(48)
-      expect(await client.endTransaction(id, pair, false)).toBe(48)
-      expect(await client.describe(id)).toMatchObject({ state: 'Empty', ...pair })
+      const idAndEpoch = await client.bumped(id)
+      expect(await client.endTransaction(id, idAndEpoch, true)).toBe(48)
+      expect(await client.endTransaction(id, idAndEpoch, false)).toBe(48)
+      expect(await client.describe(id)).toMatchObject({ state: 'Empty', ...idAndEpoch })
     },
   },
   {
     name: 'answers a repeated end alike, and the other end with 48, once the transaction is complete',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
+      const idAndEpoch = await client.bumped(id)
       for (const committed of [true, false]) {
-        await client.begin(id, pair, topic)
-        await client.ended(id, pair, committed)
-        expect(await client.endTransaction(id, pair, committed)).toBe(0)
-        expect(await client.endTransaction(id, pair, !committed)).toBe(48)
+        await client.begin(id, idAndEpoch, topic)
+        await client.ended(id, idAndEpoch, committed)
+        expect(await client.endTransaction(id, idAndEpoch, committed)).toBe(0)
+        expect(await client.endTransaction(id, idAndEpoch, !committed)).toBe(48)
       }
       expect(await client.log(topic)).toHaveLength(2)
     },
@@ -79,12 +79,12 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'answers a repeated end with 51 or 0 while it is in flight, and the other end with 48 or 51',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      await client.begin(id, pair, topic)
+      const idAndEpoch = await client.bumped(id)
+      await client.begin(id, idAndEpoch, topic)
       const responses = await Promise.all([
-        client.endTransaction(id, pair, true),
-        client.endTransaction(id, pair, true),
-        client.endTransaction(id, pair, false),
+        client.endTransaction(id, idAndEpoch, true),
+        client.endTransaction(id, idAndEpoch, true),
+        client.endTransaction(id, idAndEpoch, false),
       ])
       expect(responses[0]).toBe(0)
       expect([51, 0]).toContain(responses[1])
@@ -96,16 +96,16 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'ends the next transaction of the same epoch by an EndTxn that comes late',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      await client.begin(id, pair, topic)
-      await client.write(id, pair, topic, ['first'])
-      await client.ended(id, pair, true)
-      await client.begin(id, pair, topic)
-      await client.write(id, pair, topic, ['second'], 1)
-      expect(await client.endTransaction(id, pair, true)).toBe(0)
-      expect([48, 51]).toContain(await client.endTransaction(id, pair, false))
+      const idAndEpoch = await client.bumped(id)
+      await client.begin(id, idAndEpoch, topic)
+      await client.write(id, idAndEpoch, topic, ['first'])
+      await client.ended(id, idAndEpoch, true)
+      await client.begin(id, idAndEpoch, topic)
+      await client.write(id, idAndEpoch, topic, ['second'], 1)
+      expect(await client.endTransaction(id, idAndEpoch, true)).toBe(0)
+      expect([48, 51]).toContain(await client.endTransaction(id, idAndEpoch, false))
       await client.finished(id)
-      expect(await client.endTransaction(id, pair, false)).toBe(48)
+      expect(await client.endTransaction(id, idAndEpoch, false)).toBe(48)
       expect((await client.log(topic)).map(({ control }) => control)).toEqual([
         undefined,
         'commit',
@@ -118,22 +118,22 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'begins nothing where one of the topics or partitions is not there: 3 for it, 55 for the others',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      expect(await client.addPartitions(id, pair, [topic, freshName('missing')])).toEqual([55, 3])
-      expect(await client.addPartitions(id, pair, [topic], { partition: 7 })).toEqual([3])
-      expect(await client.addPartitions(id, pair, [topic, '__transaction_state'])).toEqual([55, 29])
+      const idAndEpoch = await client.bumped(id)
+      expect(await client.addPartitions(id, idAndEpoch, [topic, freshName('missing')])).toEqual([55, 3])
+      expect(await client.addPartitions(id, idAndEpoch, [topic], { partition: 7 })).toEqual([3])
+      expect(await client.addPartitions(id, idAndEpoch, [topic, '__transaction_state'])).toEqual([55, 29])
       expect(await client.describe(id)).toMatchObject({ state: 'Empty', topics: [] })
-      expect(await client.endTransaction(id, pair, true)).toBe(48)
+      expect(await client.endTransaction(id, idAndEpoch, true)).toBe(48)
     },
   },
   {
     name: 'takes a partition that is enlisted already once more',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      await client.begin(id, pair, topic)
-      expect(await client.addPartitions(id, pair, [topic])).toEqual([0])
-      await client.ended(id, pair, true)
+      const idAndEpoch = await client.bumped(id)
+      await client.begin(id, idAndEpoch, topic)
+      expect(await client.addPartitions(id, idAndEpoch, [topic])).toEqual([0])
+      await client.ended(id, idAndEpoch, true)
       expect(await client.log(topic)).toHaveLength(1)
     },
   },
@@ -143,10 +143,10 @@ export const transactionCases: readonly ContractCase[] = [
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       const elsewhere = await client.topic()
-      const pair = await client.bumped(id)
+      const idAndEpoch = await client.bumped(id)
       const { other } = client.target
       const batch = {
-        ...pair,
+        ...idAndEpoch,
         baseSequence: 0,
         transactional: true,
         records: [{ key: null, value: Buffer.from('early'), headers: [], timestamp: 0n }],
@@ -157,9 +157,9 @@ export const transactionCases: readonly ContractCase[] = [
         return only(only((await other.ask(await client.leader(topic), request, version)).topics).partitions).errorCode
       }
       const early = (): Promise<{ readonly errorCode: number }> =>
-        client.produce(topic, ['early'], { transactionalId: id, pair })
+        client.produce(topic, ['early'], { transactionalId: id, idAndEpoch })
       expect(await early()).toMatchObject({ errorCode: 48 })
-      await client.begin(id, pair, elsewhere)
+      await client.begin(id, idAndEpoch, elsewhere)
       expect(await early()).toMatchObject({ errorCode: 48 })
       expect(await produce(7)).toBe(48)
       if (!isBefore(client.target.facts, 3.8)) expect(await produce(11)).toBe(120)
@@ -181,23 +181,23 @@ export const transactionCases: readonly ContractCase[] = [
         producerEpoch: 0,
         topics: [],
       })
-      const pair = await client.bumped(id, undefined, 54_321)
+      const idAndEpoch = await client.bumped(id, undefined, 54_321)
       const bumped = await client.describe(id)
       // Before 4.1 it is the time of the mint.
       const noBegin = isBefore(facts, 4.1) ? expect.any(BigInt) : -1n
-      const always = { errorCode: 0, transactionalId: id, timeoutMs: 54_321, ...pair }
+      const always = { errorCode: 0, transactionalId: id, timeoutMs: 54_321, ...idAndEpoch }
       expect(bumped).toEqual({ ...always, state: 'Empty', startTimeMs: noBegin, topics: [] })
-      await client.begin(id, pair, topic)
-      expect(await client.addPartitions(id, pair, [topic], { partition: 1 })).toEqual([0])
+      await client.begin(id, idAndEpoch, topic)
+      expect(await client.addPartitions(id, idAndEpoch, [topic], { partition: 1 })).toEqual([0])
       const ongoing = await client.describe(id)
       expect(ongoing).toMatchObject({ ...always, state: 'Ongoing' })
       expect(ongoing.topics.map((one) => [one.topic, one.partitions.toSorted()])).toEqual([[topic, [0, 1]]])
       expect(Math.abs(Number(ongoing.startTimeMs) - runtime.wallNow())).toBeLessThan(30_000)
-      await client.ended(id, pair, true)
+      await client.ended(id, idAndEpoch, true)
       const { startTimeMs } = ongoing
       expect(await client.describe(id)).toEqual({ ...always, state: 'CompleteCommit', startTimeMs, topics: [] })
-      await client.begin(id, pair, topic)
-      await client.ended(id, pair, false)
+      await client.begin(id, idAndEpoch, topic)
+      await client.ended(id, idAndEpoch, false)
       const aborted = await client.describe(id)
       expect(aborted).toMatchObject({ ...always, state: 'CompleteAbort', topics: [] })
       expect(aborted.startTimeMs >= startTimeMs).toBe(true)
@@ -207,8 +207,8 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'lists the transactions of the states and producers that are asked for, and of those that are old enough',
     body: async (client) => {
       const [open, ended, topic] = [freshName('id'), freshName('id'), await client.topic()]
-      const pair = await client.bumped(open)
-      await client.begin(open, pair, topic)
+      const idAndEpoch = await client.bumped(open)
+      await client.begin(open, idAndEpoch, topic)
       const other = await client.bumped(ended)
       await client.begin(ended, other, topic)
       await client.ended(ended, other, true)
@@ -227,11 +227,11 @@ export const transactionCases: readonly ContractCase[] = [
         expect(response.errorCode).toBe(0)
         return response.transactions.filter(({ transactionalId }) => transactionalId === id)
       }
-      const ongoing = { transactionalId: open, producerId: pair.producerId, state: 'Ongoing' }
+      const ongoing = { transactionalId: open, producerId: idAndEpoch.producerId, state: 'Ongoing' }
       expect(await list(open, [], -1)).toEqual([ongoing])
       expect(await list(open, ['Ongoing', 'Empty'], -1)).toEqual([ongoing])
       expect(await list(open, ['CompleteCommit'], -1)).toEqual([])
-      expect(await list(open, [], -1, [pair.producerId])).toEqual([ongoing])
+      expect(await list(open, [], -1, [idAndEpoch.producerId])).toEqual([ongoing])
       expect(await list(open, [], -1, [other.producerId])).toEqual([])
       // ListTransactions 0 has no filter by duration.
       expect(await list(open, [], 3_600_000)).toEqual(isBefore(client.target.facts, 3.8) ? [ongoing] : [])
@@ -244,26 +244,26 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'commits the offsets of a group with their transaction, and not with one that is aborted',
     body: async (client) => {
       const [id, topic, group] = [freshName('id'), await client.topic(), freshName('group')]
-      const pair = await client.bumped(id)
+      const idAndEpoch = await client.bumped(id)
       const add = async (): Promise<void> => {
         const errorCode = await client.settled(
-          () => client.addOffsets(id, pair, group),
+          () => client.addOffsets(id, idAndEpoch, group),
           (code) => code,
         )
         expect(errorCode).toBe(0)
       }
       const commit = (offset: bigint): Promise<number> =>
         client.settled(
-          () => client.commitOffset(id, pair, group, topic, offset),
+          () => client.commitOffset(id, idAndEpoch, group, topic, offset),
           (code) => code,
         )
       expect(await commit(1n)).toBe(verifiesOffsets(client.target.facts) ? 48 : 0)
       await add()
       expect((await client.describe(id)).topics.map((one) => one.topic)).toEqual(['__consumer_offsets'])
-      expect(await client.commitOffset(id, pair, group, freshName('missing'), 1n)).toBe(3)
+      expect(await client.commitOffset(id, idAndEpoch, group, freshName('missing'), 1n)).toBe(3)
       expect(await commit(42n)).toBe(0)
       expect(await client.committedOffset(group, topic)).not.toBe(42n)
-      await client.ended(id, pair, true)
+      await client.ended(id, idAndEpoch, true)
       const committed = await client.until(
         () => client.committedOffset(group, topic),
         (offset) => offset === 42n,
@@ -272,7 +272,7 @@ export const transactionCases: readonly ContractCase[] = [
       expect(committed).toBe(42n)
       await add()
       expect(await commit(43n)).toBe(0)
-      await client.ended(id, pair, false)
+      await client.ended(id, idAndEpoch, false)
       expect(await client.committedOffset(group, topic)).toBe(42n)
     },
   },
@@ -282,9 +282,9 @@ export const transactionCases: readonly ContractCase[] = [
       const [topic, group] = [await client.topic(), freshName('group')]
       const begin = async (offset: bigint): Promise<() => Promise<unknown>> => {
         const id = freshName('id')
-        const pair = await client.bumped(id)
-        await writeOffset(client, id, pair, group, topic, offset)
-        return () => client.ended(id, pair, true)
+        const idAndEpoch = await client.bumped(id)
+        await writeOffset(client, id, idAndEpoch, group, topic, offset)
+        return () => client.ended(id, idAndEpoch, true)
       }
       const [endFirst, endSecond] = [await begin(7n), await begin(9n)]
       await endSecond()
@@ -297,24 +297,24 @@ export const transactionCases: readonly ContractCase[] = [
     body: async (client) => {
       const [id, topic, group] = [freshName('id'), await client.topic(), freshName('group')]
       const { other } = client.target
-      const pair = await client.bumped(id)
+      const idAndEpoch = await client.bumped(id)
       const node = await client.coordinator(group, 'group')
       const isListed = async (): Promise<boolean> =>
         (await other.ask(node, { api: 'ListGroups' }, 1)).groups.some(({ groupId }) => groupId === group)
       const remove = async (): Promise<number> =>
         (await other.ask(node, { api: 'DeleteGroups', groupId: group }, 1)).errorCode
-      const commit = (): Promise<void> => writeOffset(client, id, pair, group, topic, 42n)
+      const commit = (): Promise<void> => writeOffset(client, id, idAndEpoch, group, topic, 42n)
       expect(await remove()).toBe(69)
       await commit()
       expect(await isListed()).toBe(true)
-      await client.ended(id, pair, false)
+      await client.ended(id, idAndEpoch, false)
       expect(await isListed()).toBe(true)
       expect(await remove()).toBe(0)
       expect(await isListed()).toBe(false)
       // Deleted under an open transaction, whose offsets go with it.
       await commit()
       expect(await remove()).toBe(0)
-      await client.ended(id, pair, true)
+      await client.ended(id, idAndEpoch, true)
       expect(await isListed()).toBe(false)
       expect(await client.committedOffset(group, topic)).toBeUndefined()
       expect(await remove()).toBe(69)
@@ -324,7 +324,7 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'keeps the leader epoch of an offset, committed in a transaction or outside, and -1 for none',
     body: async (client) => {
       const [id, topic, groupId] = [freshName('id'), await client.topic({}, { partitions: 4 }), freshName('group')]
-      const [pair, node] = [await client.bumped(id), await client.coordinator(groupId, 'group')]
+      const [idAndEpoch, node] = [await client.bumped(id), await client.coordinator(groupId, 'group')]
       const at = { offset: 7n, metadata: '' }
       const taken = async (commit: () => Promise<ApiResponse<'TxnOffsetCommit'>>): Promise<void> => {
         const { topics } = await client.settled(commit, (response) => response.topics[0]?.partitions[0]?.errorCode ?? 0)
@@ -335,7 +335,7 @@ export const transactionCases: readonly ContractCase[] = [
       await taken(() => client.target.other.ask(node, { api: 'OffsetCommit', ...member, topics: outside }, 6))
       expect(
         await client.settled(
-          () => client.addOffsets(id, pair, groupId),
+          () => client.addOffsets(id, idAndEpoch, groupId),
           (code) => code,
         ),
       ).toBe(0)
@@ -349,9 +349,9 @@ export const transactionCases: readonly ContractCase[] = [
         },
       ]
       await taken(() =>
-        client.send(node, { api: 'TxnOffsetCommit', transactionalId: id, ...pair, groupId, topics: within }),
+        client.send(node, { api: 'TxnOffsetCommit', transactionalId: id, ...idAndEpoch, groupId, topics: within }),
       )
-      await client.ended(id, pair, true)
+      await client.ended(id, idAndEpoch, true)
       const { topics } = await client.until(
         () => client.send(node, { api: 'OffsetFetch', groupId, topics: [{ topic, partitions: [0, 1, 2, 3] }] }),
         (response) => response.topics[0]?.partitions.every(({ errorCode }) => errorCode === 0) === true,
@@ -365,21 +365,21 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'refuses the offsets of a group without a name with 24',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
-      const pair = await client.bumped(id)
-      expect(await client.commitOffset(id, pair, '', topic, 1n)).toBe(24)
+      const idAndEpoch = await client.bumped(id)
+      expect(await client.commitOffset(id, idAndEpoch, '', topic, 1n)).toBe(24)
     },
   },
   {
     name: 'refuses an offset with metadata of more than 4096 characters with 12, and takes the others of the request',
     body: async (client) => {
       const [id, topic, group] = [freshName('id'), await client.topic({}, { partitions: 3 }), freshName('group')]
-      const pair = await client.bumped(id)
+      const idAndEpoch = await client.bumped(id)
       const commit = async (lengths: readonly number[]): Promise<readonly number[]> => {
         const partitions = lengths.map((length, partition) => ({ partition, offset: 7n, metadata: 'ü'.repeat(length) }))
         const { topics } = await client.send(await client.coordinator(group, 'group'), {
           api: 'TxnOffsetCommit',
           transactionalId: id,
-          ...pairOf(pair),
+          ...idAndEpochOf(idAndEpoch),
           groupId: group,
           topics: [{ topic, partitions }],
         })
@@ -387,9 +387,9 @@ export const transactionCases: readonly ContractCase[] = [
         const responses = only(topics).partitions.toSorted((a, b) => a.partition - b.partition)
         return responses.map(({ errorCode }) => errorCode)
       }
-      await writeOffset(client, id, pair, group, topic, 1n)
+      await writeOffset(client, id, idAndEpoch, group, topic, 1n)
       expect(await commit([4_096, 4_097, 0])).toEqual([0, 12, 0])
-      await client.ended(id, pair, true)
+      await client.ended(id, idAndEpoch, true)
       // Kafka 3.0 then shows none of the offsets. The library aborts after any refusal.
       if (isBefore(client.target.facts, 3.7)) return
       await client.until(
@@ -403,10 +403,10 @@ export const transactionCases: readonly ContractCase[] = [
     name: 'begins an empty transaction for an empty list of partitions',
     body: async (client) => {
       const id = freshName('id')
-      const pair = await client.bumped(id)
-      expect(await client.addPartitions(id, pair, [])).toEqual([])
+      const idAndEpoch = await client.bumped(id)
+      expect(await client.addPartitions(id, idAndEpoch, [])).toEqual([])
       expect(await client.describe(id)).toMatchObject({ state: 'Ongoing', topics: [] })
-      await client.ended(id, pair, true)
+      await client.ended(id, idAndEpoch, true)
       expect(await client.describe(id)).toMatchObject({ state: 'CompleteCommit' })
     },
   },
@@ -417,9 +417,9 @@ export const transactionCases: readonly ContractCase[] = [
       const { facts } = client.target
       // Waited out below, and yet long enough for what must be done before it is over.
       const timeoutMs = 4_000
-      const pair = await client.bumped(id, undefined, timeoutMs)
-      await client.begin(id, pair, topic)
-      await client.write(id, pair, topic, ['late'])
+      const idAndEpoch = await client.bumped(id, undefined, timeoutMs)
+      await client.begin(id, idAndEpoch, topic)
+      await client.write(id, idAndEpoch, topic, ['late'])
       const { startTimeMs } = await client.describe(id)
       const over = await client.until(
         () => client.describe(id),
@@ -427,22 +427,24 @@ export const transactionCases: readonly ContractCase[] = [
         'the abort of a transaction past its timeout',
       )
       const by = isDoubleFence(facts) ? 2 : 1
-      expect(over).toMatchObject({ startTimeMs, timeoutMs, topics: [], producerId: pair.producerId })
+      expect(over).toMatchObject({ startTimeMs, timeoutMs, topics: [], producerId: idAndEpoch.producerId })
       expect(over.producerEpoch).toBe(by)
       const [, marker] = await client.log(topic)
-      expect(marker).toMatchObject({ control: 'abort', producerId: pair.producerId, producerEpoch: by })
-      expect(await client.addPartitions(id, pair, [topic])).toEqual([90])
-      expect(await client.endTransaction(id, pair, false)).toBe(90)
-      expect(await client.produce(topic, ['late'], { transactionalId: id, pair, baseSequence: 1 })).toMatchObject({
-        errorCode: 47,
-      })
-      const next = later(pair)
+      expect(marker).toMatchObject({ control: 'abort', producerId: idAndEpoch.producerId, producerEpoch: by })
+      expect(await client.addPartitions(id, idAndEpoch, [topic])).toEqual([90])
+      expect(await client.endTransaction(id, idAndEpoch, false)).toBe(90)
+      expect(await client.produce(topic, ['late'], { transactionalId: id, idAndEpoch, baseSequence: 1 })).toMatchObject(
+        {
+          errorCode: 47,
+        },
+      )
+      const next = later(idAndEpoch)
       for (let repeat = 0; repeat < 2; repeat += 1) {
-        const swapped = await client.bump(id, pair)
+        const swapped = await client.bump(id, idAndEpoch)
         if (facts.transactionVersion === 0 || by === 2) expect(swapped).toMatchObject({ errorCode: 90 })
         else expect(swapped).toEqual({ errorCode: 0, ...next })
       }
-      expect(await client.bumped(id)).toEqual(later(pair, by + 1))
+      expect(await client.bumped(id)).toEqual(later(idAndEpoch, by + 1))
     },
   },
 ]
@@ -451,14 +453,14 @@ export const transactionCases: readonly ContractCase[] = [
 async function writeOffset(
   client: ContractClient,
   id: string,
-  pair: Pair,
+  idAndEpoch: ProducerIdAndEpoch,
   group: string,
   topic: string,
   offset: bigint,
 ): Promise<void> {
   const codes = [
-    () => client.addOffsets(id, pair, group),
-    () => client.commitOffset(id, pair, group, topic, offset),
+    () => client.addOffsets(id, idAndEpoch, group),
+    () => client.commitOffset(id, idAndEpoch, group, topic, offset),
   ] as const
   for (const send of codes) expect(await client.settled(send, (code) => code)).toBe(0)
 }
