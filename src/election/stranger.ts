@@ -47,7 +47,7 @@ export function judgeStranger(
     /** Monotonic ms of the last error that the partition or the coordinator gave this process. */
     readonly lastErrorAt: number | undefined
     /** Monotonic ms from which the challenger may challenge. */
-    readonly slot: number
+    readonly challengeAt: number
     readonly leaseMs: number
   },
 ): StrangerJudgement {
@@ -56,7 +56,7 @@ export function judgeStranger(
     ? { producerId: lookup.producerId, producerEpoch: lookup.producerEpoch }
     : { producerId: -1n, producerEpoch: -1 }
   const since = memory?.since ?? lookup.respondedAt
-  const giveUpAt = Math.max(context.slot, since) + context.leaseMs
+  const giveUpAt = Math.max(context.challengeAt, since) + context.leaseMs
   const verdict = now >= giveUpAt ? 'bump' : 'wait'
 
   const unbroken =

@@ -9,7 +9,7 @@ import type { MemberId } from '../format/names.js'
 import { expiryOf } from './lease-entry.js'
 import type { LeasePolicy } from './policy.js'
 import type { RoleState } from './role-state.js'
-import { holderOf, latestSlot, type Self, type Slot, slots } from './succession.js'
+import { challengeSchedule, holderOf, latestChallengeAt, type ScheduledStandby, type Self } from './succession.js'
 
 /**
  * How much later than this process another one may recover from the same outage: a request has to time out first (5 s
@@ -22,7 +22,7 @@ export interface SweepContext {
   readonly now: number
   readonly policy: LeasePolicy
   /** Whether the winner challenged at its slot. A member that takes its own role back sweeps nobody. */
-  readonly wonBySlot: boolean
+  readonly wonOnSchedule: boolean
   /** Monotonic ms of the last error that the partition or the coordinator gave this process. */
   readonly lastErrorAt: number | undefined
 }
@@ -38,18 +38,18 @@ export function sweepOf(
   self: Pick<Self, 'memberId' | 'ownRegistration'>,
   context: SweepContext,
 ): readonly MemberId[] {
-  const { now, policy, wonBySlot, lastErrorAt } = context
-  if (!wonBySlot) return []
+  const { now, policy, wonOnSchedule, lastErrorAt } = context
+  if (!wonOnSchedule) return []
   const swept: MemberId[] = []
   const holder = holderOf(state)
   const expiry = expiryOf(state.lease, self.ownRegistration, policy.leaseMs)
   if (holder !== undefined && expiry !== undefined && now >= expiry) swept.push(holder.member)
   const overdueSince = now - policy.staggerMs
   if (lastErrorAt === undefined || lastErrorAt < now - Math.max(policy.staggerMs, longestReturnMs)) {
-    const queue = slots(state, self.ownRegistration, policy)
+    const queue = challengeSchedule(state, self.ownRegistration, policy)
     const overtaken = overtakenByLongestWait(queue, state, self, context)
     for (const [rank, entry] of queue.entries()) {
-      if (entry.slot < overdueSince || rank < overtaken) swept.push(entry.memberId)
+      if (entry.challengeAt < overdueSince || rank < overtaken) swept.push(entry.memberId)
     }
   }
   return swept.filter((member) => member !== self.memberId)
@@ -61,13 +61,13 @@ export function sweepOf(
  * each successor another lease length.
  */
 function overtakenByLongestWait(
-  queue: readonly Slot[],
+  queue: readonly ScheduledStandby[],
   state: RoleState,
   { memberId, ownRegistration }: Pick<Self, 'memberId' | 'ownRegistration'>,
   { now, policy }: SweepContext,
 ): number {
-  if (ownRegistration === undefined || now < latestSlot(state, ownRegistration, policy)) return 0
+  if (ownRegistration === undefined || now < latestChallengeAt(state, ownRegistration, policy)) return 0
   const own = queue.find((entry) => entry.memberId === memberId)
   if (own === undefined) return queue.length
-  return now < own.slot ? own.rank : 0
+  return now < own.challengeAt ? own.rank : 0
 }

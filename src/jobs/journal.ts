@@ -5,7 +5,7 @@
  * the append time of the leader's own records plus monotonic time: no member's wall clock decides anything.
  */
 import { coordinationError, isCoordinationError } from '../base/errors.js'
-import { runSlots } from '../format/notes/key.js'
+import { runKeyCount } from '../format/notes/key.js'
 import { type DueRow, encodeDueRow, encodeRunRow, type RunRow } from '../format/notes/rows.js'
 import { notesTopic } from '../format/notes/topic.js'
 import { retry, untilAborted } from '../kafka/requests/retry.js'
@@ -97,7 +97,7 @@ export class Journal {
     const { role, memberId, number: term, notes } = this.#term
     const due = nextDueAt === undefined ? this.due : { memberId, term, dueAt: nextDueAt }
     const records = runs.map(
-      (run): NotesRecord => [{ kind: 'run', role, slot: run.number % runSlots }, encodeRunRow(run)],
+      (run): NotesRecord => [{ kind: 'run', role, slot: run.number % runKeyCount }, encodeRunRow(run)],
     )
     records.push([{ kind: 'due', role }, due === undefined ? null : encodeDueRow(due)])
     const sentAt = runtime.monotonicNow()

@@ -3,7 +3,13 @@ import fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 import type { ReadRecord } from '../../src/election/record.js'
 import { applyRecord, type RoleState } from '../../src/election/role-state.js'
-import { type Evaluation, evaluate, latestSlot, type Self, slots } from '../../src/election/succession.js'
+import {
+  challengeSchedule,
+  type Evaluation,
+  evaluate,
+  latestChallengeAt,
+  type Self,
+} from '../../src/election/succession.js'
 import { sweepOf } from '../../src/election/sweep.js'
 import { rounds } from '../support/form.js'
 import {
@@ -132,7 +138,7 @@ describe('evaluate', () => {
   })
 
   it('takes back no turn: a slot that has come stays, and what no time made stays', () => {
-    const counts = { register: 0, superseded: 0, slot: 0, privilege: 0 }
+    const counts = { register: 0, superseded: 0, challengeAt: 0, privilege: 0 }
     fc.assert(
       fc.property(scene, fc.boolean(), fc.nat({ max: 200_000 }), ({ state, self, now }, isRegistered, later) => {
         const who: Self = isRegistered ? self : { ...self, ownRegistration: undefined }
@@ -141,14 +147,16 @@ describe('evaluate', () => {
         if (response.decision === 'register' || response.decision === 'superseded') {
           counts[response.decision]++
           expect(then).toEqual(response)
-        } else if (response.decision === 'challenge' && response.by === 'slot') {
-          counts.slot++
+        } else if (response.decision === 'challenge' && response.by === 'schedule') {
+          counts.challengeAt++
           expect(then).toEqual(response)
         } else if (response.decision !== 'wait') {
           // What a live lease gives ends with it: then there is the slot or the wait for it.
           counts.privilege++
           const isSame = then.decision === response.decision
-          expect(isSame || then.decision === 'wait' || (then.decision === 'challenge' && then.by === 'slot')).toBe(true)
+          expect(isSame || then.decision === 'wait' || (then.decision === 'challenge' && then.by === 'schedule')).toBe(
+            true,
+          )
         }
         expect(then.reregister).toBe(response.reregister)
       }),
@@ -161,7 +169,7 @@ describe('evaluate', () => {
     const moved = (response: Evaluation, by: number): Evaluation => {
       if (response.decision === 'wait' && response.until !== undefined)
         return { ...response, until: response.until + by }
-      return response.decision === 'challenge' ? { ...response, slot: response.slot + by } : response
+      return response.decision === 'challenge' ? { ...response, challengeAt: response.challengeAt + by } : response
     }
     fc.assert(
       fc.property(scene, fc.integer({ min: -1_000_000, max: 1_000_000 }), ({ records, state, self, now }, by) => {
@@ -199,17 +207,17 @@ describe('slots', () => {
   it('never fall with the rank, keep the stagger, and never precede what they rest on', () => {
     fc.assert(
       fc.property(scene, ({ state, self }) => {
-        const queue = slots(state, self.ownRegistration, policy)
+        const queue = challengeSchedule(state, self.ownRegistration, policy)
         for (const [index, entry] of queue.entries()) {
           const before = queue[index - 1]
           if (before !== undefined) {
-            expect(entry.slot).toBeGreaterThanOrEqual(before.slot + policy.staggerMs)
+            expect(entry.challengeAt).toBeGreaterThanOrEqual(before.challengeAt + policy.staggerMs)
             expect(entry.offset).toBeGreaterThan(before.offset)
           }
           expect(entry.rank).toBe(index)
-          expect(entry.slot).toBeGreaterThanOrEqual(entry.registration.receivedAt)
+          expect(entry.challengeAt).toBeGreaterThanOrEqual(entry.registration.receivedAt)
           if (state.lease?.kind === 'lease') {
-            expect(entry.slot).toBeGreaterThanOrEqual(state.lease.receivedAt + state.lease.lengthMs)
+            expect(entry.challengeAt).toBeGreaterThanOrEqual(state.lease.receivedAt + state.lease.lengthMs)
           }
         }
       }),
@@ -222,9 +230,9 @@ describe('slots', () => {
       fc.property(scene, fc.integer({ min: 0, max: 50_000 }), ({ state, self }, delay) => {
         if (state.lease === undefined) return
         const later = { ...state, lease: { ...state.lease, receivedAt: state.lease.receivedAt + delay } }
-        const before = slots(state, self.ownRegistration, policy)
-        for (const [index, entry] of slots(later, self.ownRegistration, policy).entries()) {
-          expect(entry.slot).toBeGreaterThanOrEqual(before[index]?.slot ?? Number.NaN)
+        const before = challengeSchedule(state, self.ownRegistration, policy)
+        for (const [index, entry] of challengeSchedule(later, self.ownRegistration, policy).entries()) {
+          expect(entry.challengeAt).toBeGreaterThanOrEqual(before[index]?.challengeAt ?? Number.NaN)
         }
       }),
       { numRuns: rounds(100, 1_000) },
@@ -237,13 +245,15 @@ describe('sweepOf', () => {
     fc.assert(
       fc.property(scene, ({ state, self, now }) => {
         const { memberId, ownRegistration } = self
-        const swept = sweepOf(state, self, { now, policy, wonBySlot: true, lastErrorAt: undefined })
+        const swept = sweepOf(state, self, { now, policy, wonOnSchedule: true, lastErrorAt: undefined })
         expect(swept).not.toContain(memberId)
-        const queue = slots(state, ownRegistration, policy)
+        const queue = challengeSchedule(state, ownRegistration, policy)
         const own = queue.find((entry) => entry.memberId === memberId)
-        const hasWaitedLongest = ownRegistration !== undefined && now >= latestSlot(state, ownRegistration, policy)
-        const passedBy = hasWaitedLongest && (own === undefined || now < own.slot) ? (own?.rank ?? queue.length) : 0
-        const young = queue.filter(({ slot, rank }) => slot >= now - policy.staggerMs && rank >= passedBy)
+        const hasWaitedLongest =
+          ownRegistration !== undefined && now >= latestChallengeAt(state, ownRegistration, policy)
+        const passedBy =
+          hasWaitedLongest && (own === undefined || now < own.challengeAt) ? (own?.rank ?? queue.length) : 0
+        const young = queue.filter(({ challengeAt, rank }) => challengeAt >= now - policy.staggerMs && rank >= passedBy)
         for (const entry of young) expect(swept).not.toContain(entry.memberId)
       }),
       { numRuns: rounds(100, 1_000) },

@@ -13,7 +13,7 @@ interface Step {
   readonly expected: readonly [verdict: 'bump' | 'wait', until: number]
 }
 
-const slot = 10_000
+const challengeAt = 10_000
 const leaseMs = 30_000
 
 function run(steps: readonly Step[]): void {
@@ -32,7 +32,7 @@ function run(steps: readonly Step[]): void {
     const judgement = judgeStranger(memory, lookup, {
       now: respondedAt,
       lastErrorAt: step.lastErrorAt,
-      slot,
+      challengeAt,
       leaseMs,
     })
     expect([judgement.verdict, judgement.until], `the look sent at ${step.at}`).toEqual(step.expected)

@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest'
 import { leasePolicy } from '../../src/election/policy.js'
 import type { Receipt } from '../../src/election/receipt.js'
 import {
+  challengeSchedule,
   evaluate,
   hasStandbyAhead,
   holderOf,
   roster,
-  slots,
   staggeredMs,
   supersededBy,
 } from '../../src/election/succession.js'
@@ -38,7 +38,12 @@ const selfC = self('c', c, receipt(3, 3000))
 const leaseOfA = lease(10, { member: 'a', of: a, token: '100:5', at: 10_000 })
 
 const waitUntil = (until: number, reregister = false) => ({ decision: 'wait', until, reregister })
-const challenge = (by: string, slot: number, reregister = false) => ({ decision: 'challenge', by, slot, reregister })
+const challenge = (by: string, challengeAt: number, reregister = false) => ({
+  decision: 'challenge',
+  by,
+  challengeAt,
+  reregister,
+})
 
 describe('rule 1: register', () => {
   it('comes first, however free the role', () => {
@@ -57,7 +62,7 @@ describe('rule 1: register', () => {
     const swept = fold([regA, regB, leaseTombstone(4, { at: 4000 }), registrationTombstone(5, 'b')])
     // Slot of a member behind the last one: a has its slot at 4 s, so 9 s.
     expect(evaluate(swept, selfB, 8999, policy)).toEqual(waitUntil(9000, true))
-    expect(evaluate(swept, selfB, 9000, policy)).toEqual(challenge('slot', 9000, true))
+    expect(evaluate(swept, selfB, 9000, policy)).toEqual(challenge('schedule', 9000, true))
   })
 
   it('is not repeated for one overwritten by a smaller incarnation either', () => {
@@ -112,7 +117,7 @@ describe('rule 2: live leases', () => {
   it('of others: wait for the slot', () => {
     const state = fold([regA, regB, regC, leaseOfA])
     expect(evaluate(state, selfB, 39_999, policy)).toEqual(waitUntil(40_000))
-    expect(evaluate(state, selfB, 40_000, policy)).toEqual(challenge('slot', 40_000))
+    expect(evaluate(state, selfB, 40_000, policy)).toEqual(challenge('schedule', 40_000))
     expect(evaluate(state, selfC, 40_000, policy)).toEqual(waitUntil(45_000))
   })
 })
@@ -132,10 +137,11 @@ describe('what of a wait is due to the members in front', () => {
 })
 
 describe('rule 3: slots', () => {
-  const slotsOf = (...args: Parameters<typeof slots>) => slots(...args).map((entry) => [entry.memberId, entry.slot])
+  const scheduleOf = (...args: Parameters<typeof challengeSchedule>) =>
+    challengeSchedule(...args).map((entry) => [entry.memberId, entry.challengeAt])
 
   it('of a free role start with the registrations', () => {
-    expect(slotsOf(fold([regA, regB, regC]), undefined, policy)).toEqual([
+    expect(scheduleOf(fold([regA, regB, regC]), undefined, policy)).toEqual([
       ['a', 1000],
       ['b', 6000],
       ['c', 11_000],
@@ -144,21 +150,21 @@ describe('rule 3: slots', () => {
 
   it('are never before the own registration was seen', () => {
     const late = registration(3, 'c', { of: c, at: 60_000 })
-    expect(slotsOf(fold([regA, regB, late]), undefined, policy).at(-1)).toEqual(['c', 60_000])
+    expect(scheduleOf(fold([regA, regB, late]), undefined, policy).at(-1)).toEqual(['c', 60_000])
   })
 
   it('after a resignation start with the tombstone: rank 0 at once', () => {
     const state = fold([regB, regC, leaseOfA, leaseTombstone(11, { header: '100:6', at: 20_000 })])
-    expect(slotsOf(state, undefined, policy)).toEqual([
+    expect(scheduleOf(state, undefined, policy)).toEqual([
       ['b', 20_000],
       ['c', 25_000],
     ])
-    expect(evaluate(state, selfB, 20_000, policy)).toEqual(challenge('slot', 20_000))
+    expect(evaluate(state, selfB, 20_000, policy)).toEqual(challenge('schedule', 20_000))
   })
 
   it('of a crashed holder start with the expiry, the holder taken out', () => {
     const state = fold([regA, regB, regC, leaseOfA])
-    expect(slotsOf(state, undefined, policy)).toEqual([
+    expect(scheduleOf(state, undefined, policy)).toEqual([
       ['b', 40_000],
       ['c', 45_000],
     ])
@@ -167,7 +173,7 @@ describe('rule 3: slots', () => {
   it('use the length that the holder set, and the stagger that is mine', () => {
     const short = lease(10, { member: 'a', of: a, lengthMs: 3000, at: 10_000 })
     const mine = leasePolicy({ leaseMs: 6000, staggerMs: 500 })
-    expect(slotsOf(fold([regA, regB, regC, short]), undefined, mine)).toEqual([
+    expect(scheduleOf(fold([regA, regB, regC, short]), undefined, mine)).toEqual([
       ['b', 13_000],
       ['c', 13_500],
     ])
@@ -175,7 +181,7 @@ describe('rule 3: slots', () => {
 
   it('of an unreadable lease start one own length after its receipt, nobody taken out', () => {
     const state = fold([regA, regB, leaseOfA, unreadableLease(12, { header: '100:5', at: 20_000 })])
-    expect(slotsOf(state, undefined, policy)).toEqual([
+    expect(scheduleOf(state, undefined, policy)).toEqual([
       ['a', 50_000],
       ['b', 55_000],
     ])
@@ -192,7 +198,7 @@ describe('rule 3: slots', () => {
       lease(10, { member: 'a', of: a, ...stamped }),
       registration(50, 'z', { of, at: 100_000, appendTime: 3_600_000 }),
     ]
-    expect(evaluate(fold(records), self('z', of, own), 100_000, policy)).toEqual(challenge('slot', 100_000))
+    expect(evaluate(fold(records), self('z', of, own), 100_000, policy)).toEqual(challenge('schedule', 100_000))
   })
 
   it('without a proof count from the receipt', () => {
@@ -224,14 +230,14 @@ describe('rule 3: slots', () => {
 
   it('of a holder whose lease expired in an outage: behind the last, and alone at once', () => {
     const alone = fold([regA, leaseOfA])
-    expect(evaluate(alone, selfA, 40_000, policy)).toEqual(challenge('slot', 40_000))
+    expect(evaluate(alone, selfA, 40_000, policy)).toEqual(challenge('schedule', 40_000))
     expect(evaluate(fold([regA, regB, leaseOfA]), selfA, 40_000, policy)).toEqual(waitUntil(45_000))
   })
 
   it('of a lone member that crashed and comes back with its id after the expiry: at once', () => {
     const a2 = incarnation('a2', 11)
     const state = fold([regA, leaseOfA, registration(12, 'a', { of: a2, at: 41_000 })])
-    expect(evaluate(state, self('a', a2, receipt(12, 41_000)), 41_000, policy)).toEqual(challenge('slot', 41_000))
+    expect(evaluate(state, self('a', a2, receipt(12, 41_000)), 41_000, policy)).toEqual(challenge('schedule', 41_000))
   })
 })
 
@@ -288,7 +294,7 @@ describe('rule 5: superseded', () => {
 
   it('never by my own registration or lease, however often it is read or sent again', () => {
     const again = registration(40, 'a', { of: a, at: 1500 })
-    expect(evaluate(fold([regA, again]), selfA, 2000, policy)).toEqual(challenge('slot', 1500))
+    expect(evaluate(fold([regA, again]), selfA, 2000, policy)).toEqual(challenge('schedule', 1500))
     // The follower delivers the record before the produce was answered.
     expect(evaluate(fold([regA]), self('a', a, undefined), 2000, policy).decision).toBe('register')
   })
@@ -371,8 +377,8 @@ describe('schedules', () => {
 
   it('after a full outage slots are long past and all may look, none sooner than its slot', () => {
     const state = fold([regA, regB, regC, leaseOfA])
-    expect(evaluate(state, selfB, 200_000, policy)).toEqual(challenge('slot', 40_000))
-    expect(evaluate(state, selfC, 200_000, policy)).toEqual(challenge('slot', 45_000))
+    expect(evaluate(state, selfB, 200_000, policy)).toEqual(challenge('schedule', 40_000))
+    expect(evaluate(state, selfC, 200_000, policy)).toEqual(challenge('schedule', 45_000))
   })
 
   it('a member id that nobody registered is behind everybody and still not left out', () => {
@@ -399,21 +405,21 @@ it.each([
     60_000,
     waitUntil(62_000),
   ],
-  ["the lease's member does not wait for itself", leaseOfA, selfA, 60_000, challenge('slot', 50_000)],
-  ['no slot comes earlier', leaseOfA, selfB, 20_000, challenge('slot', 40_000)],
+  ["the lease's member does not wait for itself", leaseOfA, selfA, 60_000, challenge('schedule', 50_000)],
+  ['no slot comes earlier', leaseOfA, selfB, 20_000, challenge('schedule', 40_000)],
   [
     'nobody waits for a leader that resigned',
     leaseTombstone(10, { at: 10_000 }),
     selfA,
     60_000,
-    challenge('slot', 10_000),
+    challenge('schedule', 10_000),
   ],
   [
     'nobody waits for an unreadable lease',
     unreadableLease(10, { at: 10_000 }),
     selfA,
     60_000,
-    challenge('slot', 40_000),
+    challenge('schedule', 40_000),
   ],
 ])('after an outage, %s', (_, record, member, outageAt, expected) => {
   expect(evaluate(fold([regA, regB, regC, record]), { ...member, outageAt }, 60_000, policy)).toEqual(expected)

@@ -7,7 +7,7 @@ import { type Role, readRole, roleBytes } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
 
 /** A role's runs take turns in so many keys, so that compaction removes the older runs. */
-export const runSlots = 32
+export const runKeyCount = 32
 
 export type NotesKey =
   | { readonly kind: 'note' | 'due'; readonly role: Role }
@@ -33,7 +33,7 @@ export function decodeNotesKey(bytes: Uint8Array): NotesKey | undefined {
   if (kind === undefined) return undefined
   const role = readRole(reader, 'role')
   const slot = kind === 'run' ? readInt16(reader, 'slot') : 0
-  if (slot < 0 || slot >= runSlots) throw formatError(reader, 'slot', reader.offset - 2, `unknown slot ${slot}`)
+  if (slot < 0 || slot >= runKeyCount) throw formatError(reader, 'slot', reader.offset - 2, `unknown slot ${slot}`)
   expectEnd(reader)
   return kind === 'run' ? { kind, role, slot } : { kind, role }
 }

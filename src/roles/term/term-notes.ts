@@ -6,7 +6,7 @@
  * their marker.
  */
 import { wallNow } from '../../base/runtime.js'
-import { encodeNotesKey, type NotesKey, runSlots } from '../../format/notes/key.js'
+import { encodeNotesKey, type NotesKey, runKeyCount } from '../../format/notes/key.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Producer } from '../../producer/producer.js'
 import type { Services } from '../../services/services.js'
@@ -72,7 +72,7 @@ export function termNotes(
       return notes.rowsOf(role)
     },
     async forget() {
-      const runs = Array.from({ length: runSlots }, (_, slot): NotesKey => ({ kind: 'run', role, slot }))
+      const runs = Array.from({ length: runKeyCount }, (_, slot): NotesKey => ({ kind: 'run', role, slot }))
       const keys: readonly NotesKey[] = [{ kind: 'note', role }, { kind: 'due', role }, ...runs]
       const rows = await this.read()
       // Rows that cannot be decoded are not in `rows`, and must go too.

@@ -115,19 +115,19 @@ export class Checks {
     return breaches
   }
 
-  bumpSights(world: World, index: number, process: Process, { by, slot }: Challenge): readonly string[] {
+  bumpSights(world: World, index: number, process: Process, { by, challengeAt }: Challenge): readonly string[] {
     const sights: string[] = []
     for (const other of othersOf(world, index)) {
       const term = heldBy(other, world)
       if (term === undefined) continue
       sights.push('a holder deposed that is alive')
-      if (by === 'slot' && world.tick < term.deadline) sights.push('a renewal between the read and the mint')
+      if (by === 'schedule' && world.tick < term.deadline) sights.push('a renewal between the read and the mint')
     }
     const turn = this.#turnOf(world, process)
-    if (by !== 'slot' || turn === undefined) return sights
+    if (by !== 'schedule' || turn === undefined) return sights
     const { anchor, ownSeen, front } = turn
     const longest = Math.max(anchor ?? ownSeen, ownSeen) + this.#policy.leaseMs
-    if (front > 0 && slot === longest) sights.push('a whole length waited behind others')
+    if (front > 0 && challengeAt === longest) sights.push('a whole length waited behind others')
     return sights
   }
 

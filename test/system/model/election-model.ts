@@ -266,7 +266,7 @@ class Moves {
       const judgement = judgeStranger(described.stranger, lookup, {
         now,
         lastErrorAt: undefined,
-        slot: evaluation.slot,
+        challengeAt: evaluation.challengeAt,
         leaseMs,
       })
       if (judgement.verdict === 'wait') {
@@ -285,7 +285,7 @@ class Moves {
     }
     const rank = this.#checks.rankOf(described)
     sights.push(
-      evaluation.by === 'slot' ? `a challenge by rank ${rank ?? 'none'}` : `a challenge by ${evaluation.by}`,
+      evaluation.by === 'schedule' ? `a challenge by rank ${rank ?? 'none'}` : `a challenge by ${evaluation.by}`,
       `a mint over ${coordinator.state}`,
     )
     const breaches = this.#checks.bump(world, index, described, evaluation)
@@ -328,7 +328,7 @@ class Moves {
     const swept = sweepOf(state, winner, {
       now: msAt(tick),
       policy: this.#policy,
-      wonBySlot: by === 'slot',
+      wonOnSchedule: by === 'schedule',
       lastErrorAt: undefined,
     })
     const lease: WrittenLease = { offset: log.end, tick }

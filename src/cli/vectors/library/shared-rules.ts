@@ -196,7 +196,10 @@ export function ourDecision(vector: DecisionVector): DecisionOutcome {
     }
     case 'challenge':
       // At once, whoever it is that holds its own role: there is no slot to wait for.
-      return { decision: 'challenge', instant: evaluation.by === 'slot' ? wall(evaluation.slot) : vector.now }
+      return {
+        decision: 'challenge',
+        instant: evaluation.by === 'schedule' ? wall(evaluation.challengeAt) : vector.now,
+      }
     case 'wait':
       return { decision: 'wait', instant: evaluation.until === undefined ? null : wall(evaluation.until) }
   }

@@ -6,7 +6,7 @@
  * wrong offset.
  */
 
-const firstSlots = 16
+const firstBuckets = 16
 /** The place of no key: keys begin at 1. */
 const empty = 0
 const lengthBytes = 4
@@ -15,12 +15,12 @@ export class KeyHashTable {
   size = 0
   readonly #seed: number
   /** Each key behind its length. Deleted keys stay until the buffer is full. */
-  #keys = Buffer.alloc(16 * firstSlots)
+  #keys = Buffer.alloc(16 * firstBuckets)
   #keysEnd = 1
   #deletedBytes = 0
   /** By slot: the key's hash and its place in `#keys`. */
-  #slots = new Uint32Array(2 * firstSlots)
-  #offsets = new Float64Array(firstSlots)
+  #buckets = new Uint32Array(2 * firstBuckets)
+  #offsets = new Float64Array(firstBuckets)
 
   /** Callers choose the names, so the hash has a random `seed`. */
   constructor(seed: number) {
@@ -28,19 +28,19 @@ export class KeyHashTable {
   }
 
   get(key: Uint8Array): number | undefined {
-    const slot = this.#slotOf(key, this.hashOf(key))
-    return this.#placeAt(slot) === empty ? undefined : this.#offsets[slot]
+    const bucket = this.#bucketOf(key, this.hashOf(key))
+    return this.#placeAt(bucket) === empty ? undefined : this.#offsets[bucket]
   }
 
   /** Returns the number that the key had before. */
   set(key: Uint8Array, offset: number): number | undefined {
     const hash = this.hashOf(key)
-    const slot = this.#slotOf(key, hash)
-    const before = this.#offsets[slot]
-    this.#offsets[slot] = offset
-    if (this.#placeAt(slot) !== empty) return before
-    this.#slots[2 * slot + 1] = this.#append(key)
-    this.#slots[2 * slot] = hash
+    const bucket = this.#bucketOf(key, hash)
+    const before = this.#offsets[bucket]
+    this.#offsets[bucket] = offset
+    if (this.#placeAt(bucket) !== empty) return before
+    this.#buckets[2 * bucket + 1] = this.#append(key)
+    this.#buckets[2 * bucket] = hash
     this.size += 1
     if (4 * this.size > 3 * this.#offsets.length) this.#rehash(2 * this.#offsets.length)
     return undefined
@@ -49,18 +49,18 @@ export class KeyHashTable {
   /** Returns the number that the key had. */
   delete(key: Uint8Array): number | undefined {
     const mask = this.#offsets.length - 1
-    let hole = this.#slotOf(key, this.hashOf(key))
+    let hole = this.#bucketOf(key, this.hashOf(key))
     if (this.#placeAt(hole) === empty) return undefined
     const before = this.#offsets[hole]
     // A search ends at an empty slot, so later keys that have passed this slot move up.
-    for (let slot = (hole + 1) & mask; this.#placeAt(slot) !== empty; slot = (slot + 1) & mask) {
-      const home = (this.#slots[2 * slot] ?? 0) & mask
-      if (((slot - home) & mask) < ((slot - hole) & mask)) continue
-      this.#slots.copyWithin(2 * hole, 2 * slot, 2 * slot + 2)
-      this.#offsets.copyWithin(hole, slot, slot + 1)
-      hole = slot
+    for (let bucket = (hole + 1) & mask; this.#placeAt(bucket) !== empty; bucket = (bucket + 1) & mask) {
+      const home = (this.#buckets[2 * bucket] ?? 0) & mask
+      if (((bucket - home) & mask) < ((bucket - hole) & mask)) continue
+      this.#buckets.copyWithin(2 * hole, 2 * bucket, 2 * bucket + 2)
+      this.#offsets.copyWithin(hole, bucket, bucket + 1)
+      hole = bucket
     }
-    this.#slots[2 * hole + 1] = empty
+    this.#buckets[2 * hole + 1] = empty
     this.size -= 1
     this.#deletedBytes += lengthBytes + key.length
     return before
@@ -69,8 +69,9 @@ export class KeyHashTable {
   /** The key with this `hashOf` and this number, if the map has one. Its bytes never change. */
   keyWith(hash: number, offset: number): Uint8Array | undefined {
     const mask = this.#offsets.length - 1
-    for (let slot = hash & mask; this.#placeAt(slot) !== empty; slot = (slot + 1) & mask) {
-      if (this.#slots[2 * slot] === hash && this.#offsets[slot] === offset) return this.#keyAt(this.#placeAt(slot))
+    for (let bucket = hash & mask; this.#placeAt(bucket) !== empty; bucket = (bucket + 1) & mask) {
+      if (this.#buckets[2 * bucket] === hash && this.#offsets[bucket] === offset)
+        return this.#keyAt(this.#placeAt(bucket))
     }
     return undefined
   }
@@ -86,23 +87,23 @@ export class KeyHashTable {
 
   /** Lists the keys whose number is below `limit`. If the map changes meanwhile, a key may be missed or come twice. */
   *keysBelow(limit: number): Generator<Uint8Array> {
-    for (let slot = 0; this.size > 0 && slot < this.#offsets.length; slot++) {
-      const place = this.#placeAt(slot)
-      if (place === empty || (this.#offsets[slot] ?? limit) >= limit) continue
+    for (let bucket = 0; this.size > 0 && bucket < this.#offsets.length; bucket++) {
+      const place = this.#placeAt(bucket)
+      if (place === empty || (this.#offsets[bucket] ?? limit) >= limit) continue
       yield this.#keyAt(place)
     }
   }
 
-  #placeAt(slot: number): number {
-    return this.#slots[2 * slot + 1] ?? empty
+  #placeAt(bucket: number): number {
+    return this.#buckets[2 * bucket + 1] ?? empty
   }
 
   /** The slot that has the key, or else the empty one that would take it. */
-  #slotOf(key: Uint8Array, hash: number): number {
+  #bucketOf(key: Uint8Array, hash: number): number {
     const mask = this.#offsets.length - 1
-    for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
-      const place = this.#placeAt(slot)
-      if (place === empty || (this.#slots[2 * slot] === hash && this.#isAt(place, key))) return slot
+    for (let bucket = hash & mask; ; bucket = (bucket + 1) & mask) {
+      const place = this.#placeAt(bucket)
+      if (place === empty || (this.#buckets[2 * bucket] === hash && this.#isAt(place, key))) return bucket
     }
   }
 
@@ -139,27 +140,27 @@ export class KeyHashTable {
     }
     this.#keysEnd = 1
     this.#deletedBytes = 0
-    for (let slot = 0; slot < this.#offsets.length; slot++) {
-      const place = this.#placeAt(slot)
+    for (let bucket = 0; bucket < this.#offsets.length; bucket++) {
+      const place = this.#placeAt(bucket)
       if (place === empty) continue
-      this.#slots[2 * slot + 1] = this.#keysEnd
+      this.#buckets[2 * bucket + 1] = this.#keysEnd
       this.#keysEnd += old.copy(keys, this.#keysEnd, place, place + lengthBytes + old.readUInt32LE(place))
     }
   }
 
   #rehash(count: number): void {
-    const [slots, offsets] = [this.#slots, this.#offsets]
-    this.#slots = new Uint32Array(2 * count)
+    const [buckets, offsets] = [this.#buckets, this.#offsets]
+    this.#buckets = new Uint32Array(2 * count)
     this.#offsets = new Float64Array(count)
     for (let from = 0; from < offsets.length; from++) {
-      const hash = slots[2 * from] ?? 0
-      const place = slots[2 * from + 1] ?? empty
+      const hash = buckets[2 * from] ?? 0
+      const place = buckets[2 * from + 1] ?? empty
       if (place === empty) continue
-      let slot = hash & (count - 1)
-      while (this.#placeAt(slot) !== empty) slot = (slot + 1) & (count - 1)
-      this.#slots[2 * slot] = hash
-      this.#slots[2 * slot + 1] = place
-      this.#offsets[slot] = offsets[from] ?? 0
+      let bucket = hash & (count - 1)
+      while (this.#placeAt(bucket) !== empty) bucket = (bucket + 1) & (count - 1)
+      this.#buckets[2 * bucket] = hash
+      this.#buckets[2 * bucket + 1] = place
+      this.#offsets[bucket] = offsets[from] ?? 0
     }
   }
 }

@@ -23,7 +23,7 @@ const headBytes = 16
 /**
  * The slots lie at the end of a page, sorted. Each has a record's offset minus the page's (u32), and its place (u32).
  */
-const slotBytes = 8
+const entryBytes = 8
 const released = 0xffffffff
 const maxSparePages = 16
 /** A page is compacted from one half to the other, because a copy between two buffers makes a view for each record. */
@@ -36,7 +36,7 @@ interface Page {
   bytes: Buffer
   /** A view of `bytes`. The methods of a Buffer that write numbers are several times slower. */
   view: DataView
-  slots: number
+  entries: number
   /** Where the next record would begin. */
   end: number
   /** The bytes of the records that were not released, with their slots. */
@@ -108,12 +108,12 @@ export class PartitionValues {
     view.setUint16(end + 14, header?.length ?? 0)
     bytes.set(value, end + headBytes)
     if (header) bytes.set(header, end + headBytes + value.length)
-    addSlot(page, offset - page.firstOffset, size)
+    addEntry(page, offset - page.firstOffset, size)
   }
 
   get(offset: number, key: Uint8Array): FoundRecord | undefined {
     const page = this.#pages[this.#pageIndexOf(offset)]
-    const place = page === undefined ? released : placeIn(page, slotOf(page, offset))
+    const place = page === undefined ? released : placeIn(page, entryOf(page, offset))
     if (page === undefined || place === released) return undefined
     page.isViewed = true
     const { bytes, view } = page
@@ -134,11 +134,11 @@ export class PartitionValues {
   release(offset: number): void {
     const page = this.#pages[this.#pageIndexOf(offset)]
     if (page === undefined) return
-    const slot = slotOf(page, offset)
-    const place = placeIn(page, slot)
+    const entry = entryOf(page, offset)
+    const place = placeIn(page, entry)
     if (place === released) return
-    page.liveBytes -= sizeAt(page, place) + slotBytes
-    page.view.setUint32(slotAt(page, slot) + 4, released)
+    page.liveBytes -= sizeAt(page, place) + entryBytes
+    page.view.setUint32(entryAt(page, entry) + 4, released)
     if (isSparse(page) && page !== this.#filling && page !== this.#pages.at(-1)) this.compact(page)
   }
 
@@ -163,7 +163,7 @@ export class PartitionValues {
 
   #pageFor(offset: number, size: number): Page | undefined {
     const found = this.#pages[this.#pageIndexOf(offset)]
-    const hasRoom = found !== undefined && found.end + size <= slotAt(found, found.slots)
+    const hasRoom = found !== undefined && found.end + size <= entryAt(found, found.entries)
     if (hasRoom && offset - found.firstOffset < released) return found
     if (pageBytes + pageOverhead > this.#budget.limit) return undefined
     if (found !== undefined) this.#endBelow(found, offset)
@@ -176,13 +176,13 @@ export class PartitionValues {
 
   /** Moves the records above the offset to a page of their own, because the ranges of pages must not overlap. */
   #endBelow(page: Page, offset: number): void {
-    const slot = slotsBelow(page, offset - page.firstOffset)
-    if (slot < page.slots) {
-      const firstOffset = page.firstOffset + deltaIn(page, slot)
-      const above = copyOf(page, slot, firstOffset)
+    const entry = entriesBelow(page, offset - page.firstOffset)
+    if (entry < page.entries) {
+      const firstOffset = page.firstOffset + deltaIn(page, entry)
+      const above = copyOf(page, entry, firstOffset)
       if (above.liveBytes > 0) this.#insert(firstOffset, above)
       page.liveBytes -= above.liveBytes
-      page.slots = slot
+      page.entries = entry
     }
     if (isSparse(page)) this.compact(page)
   }
@@ -225,52 +225,52 @@ function isSparse({ liveBytes, bytes }: Page): boolean {
 
 function emptyPage(bytes: Buffer): Content {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  return { bytes, view, slots: 0, end: 0, liveBytes: 0, isViewed: false }
+  return { bytes, view, entries: 0, end: 0, liveBytes: 0, isViewed: false }
 }
 
 /** The live records from slot `from` on, in a buffer of their size, for a page that begins at `firstOffset`. */
 function copyOf(page: Page, from: number, firstOffset: number): Content {
   const live: number[] = []
-  for (let slot = from; slot < page.slots; slot++) if (placeIn(page, slot) !== released) live.push(slot)
-  const bytes = live.reduce((sum, slot) => sum + sizeAt(page, placeIn(page, slot)) + slotBytes, 0)
+  for (let entry = from; entry < page.entries; entry++) if (placeIn(page, entry) !== released) live.push(entry)
+  const bytes = live.reduce((sum, entry) => sum + sizeAt(page, placeIn(page, entry)) + entryBytes, 0)
   const copy = emptyPage(Buffer.allocUnsafeSlow(bytes))
   scratch.set(page.bytes, pageBytes)
-  for (const slot of live) {
-    const place = placeIn(page, slot)
+  for (const entry of live) {
+    const place = placeIn(page, entry)
     const size = sizeAt(page, place)
     scratch.copyWithin(copy.end, pageBytes + place, pageBytes + place + size)
-    addSlot(copy, page.firstOffset + deltaIn(page, slot) - firstOffset, size)
+    addEntry(copy, page.firstOffset + deltaIn(page, entry) - firstOffset, size)
   }
   copy.bytes.set(scratch.subarray(0, copy.end))
   return copy
 }
 
 /** Notes a record of `size` bytes that was written at the page's `end`. */
-function addSlot(page: Content, delta: number, size: number): void {
-  const at = slotAt(page, slotsBelow(page, delta))
-  const free = slotAt(page, page.slots)
-  if (at > free) page.bytes.copyWithin(free, free + slotBytes, at + slotBytes)
+function addEntry(page: Content, delta: number, size: number): void {
+  const at = entryAt(page, entriesBelow(page, delta))
+  const free = entryAt(page, page.entries)
+  if (at > free) page.bytes.copyWithin(free, free + entryBytes, at + entryBytes)
   page.view.setUint32(at, delta)
   page.view.setUint32(at + 4, page.end)
-  page.slots += 1
+  page.entries += 1
   page.end += size
-  page.liveBytes += size + slotBytes
+  page.liveBytes += size + entryBytes
 }
 
-function slotAt({ bytes }: Content, slot: number): number {
-  return bytes.length - slotBytes * (slot + 1)
+function entryAt({ bytes }: Content, entry: number): number {
+  return bytes.length - entryBytes * (entry + 1)
 }
 
 /** The slot of the offset, or -1. */
-function slotOf(page: Page, offset: number): number {
+function entryOf(page: Page, offset: number): number {
   const delta = offset - page.firstOffset
-  const slot = slotsBelow(page, delta)
-  return slot < page.slots && deltaIn(page, slot) === delta ? slot : -1
+  const entry = entriesBelow(page, delta)
+  return entry < page.entries && deltaIn(page, entry) === delta ? entry : -1
 }
 
-function slotsBelow(page: Content, delta: number): number {
+function entriesBelow(page: Content, delta: number): number {
   let low = 0
-  for (let high = page.slots; low < high; ) {
+  for (let high = page.entries; low < high; ) {
     const middle = (low + high) >> 1
     if (deltaIn(page, middle) < delta) low = middle + 1
     else high = middle
@@ -278,12 +278,12 @@ function slotsBelow(page: Content, delta: number): number {
   return low
 }
 
-function deltaIn(page: Content, slot: number): number {
-  return page.view.getUint32(slotAt(page, slot))
+function deltaIn(page: Content, entry: number): number {
+  return page.view.getUint32(entryAt(page, entry))
 }
 
-function placeIn(page: Page, slot: number): number {
-  return slot < 0 ? released : page.view.getUint32(slotAt(page, slot) + 4)
+function placeIn(page: Page, entry: number): number {
+  return entry < 0 ? released : page.view.getUint32(entryAt(page, entry) + 4)
 }
 
 function sizeAt({ view }: Page, place: number): number {
