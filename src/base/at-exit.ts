@@ -7,7 +7,7 @@
 /** All share one listener for each event, because Node.js warns of more than ten. */
 const lastActs = new Set<() => void>()
 /** Marks the listeners of each copy of this package. Two copies would otherwise overtake each other for ever. */
-const mark = Symbol.for('mandate.at-exit')
+const ownListener = Symbol.for('mandate.at-exit')
 const signalListeners = new Map<NodeJS.Signals, () => void>()
 
 /** `act` must not wait for anything. Returns how to take it back. */
@@ -23,13 +23,13 @@ export function atExit(act: () => void): () => void {
 }
 
 function listen(): void {
-  process.on('exit', marked(onExit)).on('newListener', keepPlace)
+  process.on('exit', tagged(onExit)).on('newListener', keepPlace)
   // Process 1 survives a signal that it raises, and Windows can raise neither of these.
   if (process.pid === 1 || process.platform === 'win32') return
   // On Bun a listener undoes `nohup`. Deno calls a prepended listener last, when a `once` listener is gone already.
   if ('bun' in process.versions || 'deno' in process.versions) return
   for (const signal of ['SIGHUP', 'SIGUSR2'] as const) {
-    const listener = marked((_name?: string, number?: number) => onSignal(signal, number))
+    const listener = tagged((_name?: string, number?: number) => onSignal(signal, number))
     signalListeners.set(signal, listener)
     process.prependOnceListener(signal, listener)
   }
@@ -37,7 +37,7 @@ function listen(): void {
 
 function onExit(): void {
   // A listener that was added in this very tick runs later, and its cleanup could undo the work of a successor.
-  if (mark in (process.listeners('exit').at(-1) ?? onExit)) runActs()
+  if (ownListener in (process.listeners('exit').at(-1) ?? onExit)) runActs()
 }
 
 /** This listener has removed itself, so the program's own listeners count the same number as without it. */
@@ -46,7 +46,7 @@ function onSignal(signal: NodeJS.Signals, number: number | undefined): void {
   // A program's `process.emit` ends no process. A real signal comes with its number.
   if (number === undefined) return
   const others = process.listeners(signal)
-  if (others.every((listener) => mark in listener)) runActs()
+  if (others.every((listener) => ownListener in listener)) runActs()
   if (others.length === 0) process.kill(process.pid, signal)
 }
 
@@ -64,7 +64,7 @@ function runActs(): void {
  * The listener for a signal stays first, because a `once` listener in front of it would be gone before it is counted.
  */
 function keepPlace(event: string | symbol, added: object): void {
-  if (mark in added) return
+  if (ownListener in added) return
   // Node.js adds the listener after this event.
   queueMicrotask(() => {
     if (event === 'exit' && lastActs.size > 0) process.off('exit', onExit).on('exit', onExit)
@@ -75,6 +75,6 @@ function keepPlace(event: string | symbol, added: object): void {
   })
 }
 
-function marked(listener: () => void): () => void {
-  return Object.assign(listener, { [mark]: true })
+function tagged(listener: () => void): () => void {
+  return Object.assign(listener, { [ownListener]: true })
 }

@@ -12,7 +12,7 @@ import { TrackedOffsets } from '../producer/tracked-offsets.js'
 import type { Services } from '../services/services.js'
 import type { Cursor } from './cursor.js'
 import { positionRecords } from './positions.js'
-import { topicMark } from './start.js'
+import { offsetMetadataOf } from './start.js'
 
 /** After so many batches whose sends had no offsets, and no commit between them, the offsets count as forgotten. */
 const maxBatchesWithoutOffsets = 5
@@ -111,8 +111,8 @@ export class Commits {
         carried.push([cursor, one.offset])
         positions.push([cursor.buffer.source, position])
         positionsTopic = cursor.positionsTopic
-        const mark = one.metadata ?? topicMark(metadata.clusterId, position, positionsTopic)
-        return { ...one, leaderEpoch: position.leaderEpoch, metadata: mark }
+        const offsetMetadata = one.metadata ?? offsetMetadataOf(metadata.clusterId, position, positionsTopic)
+        return { ...one, leaderEpoch: position.leaderEpoch, metadata: offsetMetadata }
       }),
     }))
     if (positions.length === 0) return undefined

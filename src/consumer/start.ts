@@ -22,7 +22,7 @@ const resetToEarliest = -2n
  * position, if any. The last is the position's `firstPartitions`, in a form that is no name of a topic, so release
  * 0.3.0 ignores it.
  */
-export function topicMark(
+export function offsetMetadataOf(
   clusterId: string | undefined,
   { topicId, landmark, firstPartitions }: PositionRow,
   positionsTopic: string | undefined,
@@ -36,8 +36,9 @@ export function topicMark(
 }
 
 /** The partition count in an offset's metadata; undefined if it has none, or names another cluster. */
-function firstPartitionsIn({ metadata }: Cluster, mark: string | null): number | undefined {
-  const [, clusterId, count] = /^mandate\S* (\S+) (?:.* )?partitions=([1-9]\d{0,8})(?: |$)/.exec(mark ?? '') ?? []
+function firstPartitionsIn({ metadata }: Cluster, offsetMetadata: string | null): number | undefined {
+  const [, clusterId, count] =
+    /^mandate\S* (\S+) (?:.* )?partitions=([1-9]\d{0,8})(?: |$)/.exec(offsetMetadata ?? '') ?? []
   return count !== undefined && clusterId === metadata.clusterId ? Number(count) : undefined
 }
 
@@ -71,7 +72,7 @@ export async function storedStart(
   const positionIn = async (topic: string): Promise<PositionRow | undefined> =>
     (await persist(cluster, source, () => reading.positions.ofGroup(topic, group.id))).get(nameOf(source))
   if (offset >= 0n) {
-    const [word, clusterId, marked, copyTopic] = metadata?.split(' ') ?? []
+    const [word, clusterId, storedIdentity, copyTopic] = metadata?.split(' ') ?? []
     const isOurs = (word === 'mandate' || word === 'mandate-landmark') && clusterId === cluster.metadata.clusterId
     const firstPartitions = firstPartitionsIn(cluster, metadata)
     const isMirrored = /^mandate(-landmark|-count)? /.test(metadata ?? '') && clusterId !== cluster.metadata.clusterId
@@ -83,7 +84,8 @@ export async function storedStart(
         `A mirror has overwritten the offset ${ownOffset} of the group '${group.id}' in ${nameOf(source)} with ${offset} from the cluster ${clusterId}. Reading continues there, and ${offset > ownOffset ? 'skips' : 'repeats'} the messages between them. Exclude the group from the mirror. To go back, stop the readers and run kafka-consumer-groups.sh --reset-offsets --to-offset ${ownOffset} for that partition`,
       )
     if (!isOurs) return { offset, leaderEpoch, topicId, isOurs, isMirrored, ownOffset, firstPartitions }
-    const identity = word === 'mandate' ? { topicId: marked } : { topicId, landmark: landmarkIn(marked) }
+    const identity =
+      word === 'mandate' ? { topicId: storedIdentity } : { topicId, landmark: landmarkIn(storedIdentity) }
     const stored = { offset, leaderEpoch, ...identity, isOurs, firstPartitions }
     if (copyTopic === undefined || copyTopic !== positionsTopic) return stored
     // A reset by Kafka's tools has no mark, so a position beyond this offset is of a commit that the group has lost.

@@ -21,17 +21,17 @@ export async function readLateMarkers(
   const startedAt = runtime.monotonicNow()
   // An operator must still be able to describe a wedged role.
   const giveUpAt = startedAt + Math.min(wedgedAfterMs, (deadline.expiresAt - startedAt) / 2)
-  let open = roles.flatMap((role) => log.unmarkedLeaseOffsets(role).map((offset) => ({ role, offset })))
+  let open = roles.flatMap((role) => log.leaseOffsetsWithoutMarker(role).map((offset) => ({ role, offset })))
   for (let failures = 0, busy = 0; open.length > 0; ) {
-    const unmarked = [...new Set(open.map(({ role }) => role))]
-    const lookups = await describeTransactions(cluster, unmarked, deadline)
+    const withoutMarker = [...new Set(open.map(({ role }) => role))]
+    const lookups = await describeTransactions(cluster, withoutMarker, deadline)
     // In any other state than PrepareCommit, each acknowledged commit has its markers.
-    await log.readAllToEnd(unmarked, deadline)
+    await log.readAllToEnd(withoutMarker, deadline)
     open = open.filter(({ role, offset }) => {
       const lookup = lookups.get(role)
       // A coordinator that loads or moves gives no lookup, and may still owe the marker.
       const mayBeLate = lookup === undefined || (!isCoordinationError(lookup) && lookup.state === 'PrepareCommit')
-      return mayBeLate && log.unmarkedLeaseOffsets(role).includes(offset)
+      return mayBeLate && log.leaseOffsetsWithoutMarker(role).includes(offset)
     })
     if (open.length === 0 || runtime.monotonicNow() >= giveUpAt) return
     // Quick repetitions help a coordinator that writes markers, but each would dial a crashed one again.

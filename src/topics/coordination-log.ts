@@ -117,16 +117,16 @@ export class CoordinationLog {
     const state = this.stateOf(role)
     if (state === undefined) return undefined
     let newest = newestLeaseOffset(state)
-    for (const offset of this.unmarkedLeaseOffsets(role)) if (offset > newest) newest = offset
+    for (const offset of this.leaseOffsetsWithoutMarker(role)) if (offset > newest) newest = offset
     return newest
   }
 
-  unmarkedLeaseOffsets(role: Role): readonly bigint[] {
-    return this.unmarkedLeases(role).map(({ offset }) => offset)
+  leaseOffsetsWithoutMarker(role: Role): readonly bigint[] {
+    return this.leasesWithoutMarker(role).map(({ offset }) => offset)
   }
 
   /** The records under the role's lease key whose markers were not read yet. */
-  unmarkedLeases(role: Role): readonly SettledRecord[] {
+  leasesWithoutMarker(role: Role): readonly SettledRecord[] {
     const leaseKey = encodeKey({ kind: 'lease', role })
     return [...this.#tailer.openTransactions(this.partitionOf(role)).values()]
       .flatMap((batches) => batches.flatMap(({ records }) => records))

@@ -79,7 +79,8 @@ describe('a command', () => {
     expect(rows).toMatchObject([{ pid, parent: process.pid, session: -pid, name: 'sleep' }])
     vi.stubEnv('TZ', 'Asia/Tokyo')
     expect(rowsOfPs(pid)).toEqual(rows)
-    const hasTerm = (term: number) => processTable(['MANDATE_ROLE=orders', `MANDATE_TERM=${term}`]).isMarked(pid)
+    const hasTerm = (term: number) =>
+      processTable(['MANDATE_ROLE=orders', `MANDATE_TERM=${term}`]).hasCommandVariables(pid)
     expect([hasTerm(12), hasTerm(1)]).toEqual([process.platform === 'linux', false])
   })
 

@@ -109,7 +109,7 @@ export function useMachine(): void {
     vi.spyOn(table, 'processTable').mockImplementation((_, onlyPids) => ({
       rows: [own, ...running].filter(({ pid }) => onlyPids?.includes(pid) ?? true),
       ownPid: own.pid,
-      isMarked: () => false,
+      hasCommandVariables: () => false,
       hasVariables: () => true,
     }))
     vi.spyOn(process, 'kill').mockImplementation((pid, signal) => {

@@ -17,25 +17,25 @@ const times = { lateAt: 50, killAt: 100 }
 const atStart: Family = { session: shell, group: run, commandId: `${command} 0`, since: command, relatives: [] }
 
 interface Row extends ProcessRow {
-  readonly isMarked: boolean
+  readonly hasCommandVariables: boolean
 }
 
 function rowOf(pid: number, parent: number, more: Partial<Row> = {}): Row {
   const place = { id: `${pid} 0`, pid, parent, group: run, session: shell, name: 'sh', startedAt: pid }
-  return { ...place, catchesTerm: false, ignoresHup: false, isMarked: true, ...more }
+  return { ...place, catchesTerm: false, ignoresHup: false, hasCommandVariables: true, ...more }
 }
 
-const unmarked = { isMarked: false }
+const withoutVariables = { hasCommandVariables: false }
 const ancestors = [
-  rowOf(init, 0, { session: init, ...unmarked }),
-  rowOf(shell, init, unmarked),
-  rowOf(run, shell, unmarked),
+  rowOf(init, 0, { session: init, ...withoutVariables }),
+  rowOf(shell, init, withoutVariables),
+  rowOf(run, shell, withoutVariables),
 ]
 
 function tableOf(...rows: readonly Row[]): ProcessTable {
   const all = [...ancestors, ...rows]
-  const isMarked = (pid: number): boolean => all.some((row) => row.pid === pid && row.isMarked)
-  return { rows: all, ownPid: run, isMarked, hasVariables: isMarked }
+  const hasCommandVariables = (pid: number): boolean => all.some((row) => row.pid === pid && row.hasCommandVariables)
+  return { rows: all, ownPid: run, hasCommandVariables, hasVariables: hasCommandVariables }
 }
 
 const signalsAt = (family: Family, now: number): readonly string[] =>
@@ -56,8 +56,8 @@ test.each<[string, Row[], Row[], string[], string[], string[]]>([
   ],
   [
     'a child without the variables',
-    [script, rowOf(5, command, unmarked)],
-    [rowOf(5, init, unmarked)],
+    [script, rowOf(5, command, withoutVariables)],
+    [rowOf(5, init, withoutVariables)],
     ['TERM 5'],
     ['TERM 5'],
     ['KILL 5'],
@@ -92,11 +92,11 @@ test.each<[string, Row[], Row[], string[], string[], string[]]>([
   ['an orphan of a command that had gone', [rowOf(5, init)], [rowOf(5, init)], [], ['TERM 5'], ['KILL 5']],
   ['an earlier orphan and its new child', [script, rowOf(5, init)], [rowOf(5, init), rowOf(6, 5)], [], [], []],
   ['the child of an earlier orphan', [script, rowOf(5, init), rowOf(6, 5)], [rowOf(6, init)], [], [], []],
-  ['an orphan without the variables', [script], [rowOf(5, init, unmarked)], [], [], []],
+  ['an orphan without the variables', [script], [rowOf(5, init, withoutVariables)], [], [], []],
   ['an orphan in another session', [script], [rowOf(5, init, { session: 9, group: 9 })], [], [], []],
-  ["a stranger's child with the variables", [script], [rowOf(5, shell, unmarked), rowOf(6, 5)], [], [], []],
+  ["a stranger's child with the variables", [script], [rowOf(5, shell, withoutVariables), rowOf(6, 5)], [], [], []],
   ['a child that becomes a daemon', [script, rowOf(5, command)], [rowOf(5, init, { session: 5 })], [], [], []],
-  ['a reused pid', [script, rowOf(5, command)], [rowOf(5, init, { id: '5 1', ...unmarked })], [], [], []],
+  ['a reused pid', [script, rowOf(5, command)], [rowOf(5, init, { id: '5 1', ...withoutVariables })], [], [], []],
   [
     'a child of a command with its own session',
     [rowOf(command, run, { session: command }), rowOf(5, command, { session: command })],
@@ -125,7 +125,7 @@ test.each([
 const su = rowOf(command, run, { name: 'su', catchesTerm: true })
 /** A process without the variables, in the session and the group of `leader`. */
 const under = (leader: number, pid: number, parent: number): Row =>
-  rowOf(pid, parent, { session: leader, group: leader, ...unmarked })
+  rowOf(pid, parent, { session: leader, group: leader, ...withoutVariables })
 
 const stops = {
   'TERM to the command': (family: Family, before: ProcessTable) => beforeOwnSignal(family, before, 'SIGTERM'),
@@ -137,9 +137,16 @@ const stops = {
 
 /** The tables of the earlier looks, the table after the command's end, the pids that get KILL, and those that run on. */
 test.each<[keyof typeof stops, string, Row[][], Row[], number[], number[]]>([
-  ['kill -9', 'a worker with a title', [[script, rowOf(5, command, unmarked)]], [rowOf(5, init, unmarked)], [5], []],
+  [
+    'kill -9',
+    'a worker with a title',
+    [[script, rowOf(5, command, withoutVariables)]],
+    [rowOf(5, init, withoutVariables)],
+    [5],
+    [],
+  ],
   ['kill -9', 'a worker that no look has seen', [[script]], [rowOf(5, init)], [5], []],
-  ['kill -9', 'an unseen worker with a title', [[script]], [rowOf(5, init, unmarked)], [], [5]],
+  ['kill -9', 'an unseen worker with a title', [[script]], [rowOf(5, init, withoutVariables)], [], [5]],
   ['kill -9', 'an earlier orphan', [[script, rowOf(5, init)]], [rowOf(5, init)], [5], []],
   [
     'kill -9',
@@ -170,10 +177,10 @@ test.each<[keyof typeof stops, string, Row[][], Row[], number[], number[]]>([
     'TERM to the command',
     'a worker with a title whose parent has ended before',
     [
-      [script, rowOf(5, command), rowOf(6, 5, unmarked)],
-      [script, rowOf(6, init, unmarked)],
+      [script, rowOf(5, command), rowOf(6, 5, withoutVariables)],
+      [script, rowOf(6, init, withoutVariables)],
     ],
-    [rowOf(6, init, unmarked)],
+    [rowOf(6, init, withoutVariables)],
     [],
     [6],
   ],
@@ -226,9 +233,9 @@ test.each<[keyof typeof stops, string, Row[][], Row[], number[], number[]]>([
     'an earlier orphan with a title',
     [
       [script, rowOf(5, init)],
-      [script, rowOf(5, init, unmarked)],
+      [script, rowOf(5, init, withoutVariables)],
     ],
-    [rowOf(5, init, unmarked)],
+    [rowOf(5, init, withoutVariables)],
     [],
     [5],
   ],
@@ -237,9 +244,9 @@ test.each<[keyof typeof stops, string, Row[][], Row[], number[], number[]]>([
     'an earlier orphan under su',
     [
       [su, under(5, 5, command)],
-      [su, under(5, 5, command), { ...under(5, 6, init), isMarked: true }],
+      [su, under(5, 5, command), { ...under(5, 6, init), hasCommandVariables: true }],
     ],
-    [{ ...under(5, 6, init), isMarked: true }],
+    [{ ...under(5, 6, init), hasCommandVariables: true }],
     [],
     [6],
   ],
@@ -253,7 +260,14 @@ test.each<[keyof typeof stops, string, Row[][], Row[], number[], number[]]>([
     [5],
     [6, 7],
   ],
-  ['its own end', 'a daemon with the variables', [[script]], [{ ...under(5, 5, init), isMarked: true }], [], [5]],
+  [
+    'its own end',
+    'a daemon with the variables',
+    [[script]],
+    [{ ...under(5, 5, init), hasCommandVariables: true }],
+    [],
+    [5],
+  ],
   [
     'its own end',
     'a daemon with a title that began just before',
@@ -268,11 +282,11 @@ test.each<[keyof typeof stops, string, Row[][], Row[], number[], number[]]>([
     'its own end',
     'the next program of the pipeline of run',
     [[script]],
-    [rowOf(5, shell, { startedAt: run, ...unmarked })],
+    [rowOf(5, shell, { startedAt: run, ...withoutVariables })],
     [],
     [],
   ],
-  ['its own end', 'the idle cat of run', [[script]], [rowOf(5, run, unmarked)], [], []],
+  ['its own end', 'the idle cat of run', [[script]], [rowOf(5, run, withoutVariables)], [], []],
 ])('after %s: %s', (stop, _, looks, after, killed, named) => {
   const tables = looks.map((rows) => tableOf(...rows))
   const start: Family = { ...atStart, leadsGroup: true }
@@ -313,7 +327,7 @@ test('of two stops, the earlier times count', () => {
 class Machine {
   rows: readonly (Row & { readonly isOurs: boolean })[] = [
     { ...script, isOurs: true },
-    { ...rowOf(5, shell, unmarked), isOurs: false },
+    { ...rowOf(5, shell, withoutVariables), isOurs: false },
   ]
   #starts = 0
 
@@ -323,7 +337,7 @@ class Machine {
     const others = this.rows.filter((other) => other !== row)
     if (what === 'exit') this.rows = others.map((one) => (one.parent === row.pid ? { ...one, parent: init } : one))
     if (what === 'setsid') this.rows = [...others, { ...row, session: row.pid, group: row.pid }]
-    if (what === 'title') this.rows = [...others, { ...row, isMarked: false }]
+    if (what === 'title') this.rows = [...others, { ...row, hasCommandVariables: false }]
     if (what === 'su') this.rows = [...others, { ...row, name: 'su' }]
     if (what === 'trap') this.rows = [...others, { ...row, catchesTerm: true }]
     if (what !== 'fork') return

@@ -108,11 +108,11 @@ describe.each(['SIGTERM', 'SIGINT'] as const)('a %s to the group that run learns
   /** A worker in a group of its own has not had the signal. It is found as an orphan, by its variables. */
   function forkApart(command: Program): Program {
     const worker = Object.assign(command.fork('SIGKILL'), { group: 9 })
-    const isMarked = (pid: number): boolean => pid === worker.pid
+    const hasCommandVariables = (pid: number): boolean => pid === worker.pid
     vi.mocked(processTable).mockImplementation(() => ({
       rows: running,
       ownPid: process.pid,
-      isMarked,
+      hasCommandVariables,
       hasVariables: () => true,
     }))
     return worker

@@ -39,11 +39,11 @@ test.each([
   [190n, 'mandate-count other partitions=1', 10, 'skips'],
 ])(
   "the offset %i with the mark '%s' wins over the position 20, with a warning",
-  async (offset, mark, count, effect) => {
+  async (offset, offsetMetadata, count, effect) => {
     write(0, numbers(20))
     await read()
     write(0, numbers(180))
-    await overwrite(offset, mark)
+    await overwrite(offset, offsetMetadata)
     const text = `offset 20 of the group 'billing' in in-0 with ${offset} .* ${effect} .* Exclude .* --to-offset 20 `
     expect(await read()).toEqual({ count, warnings: [expect.stringMatching(text)] })
     await overwrite(20n, '')

@@ -1,7 +1,7 @@
 /** Where the next leader goes on: what an offset's metadata says, and when the position counts. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import { groupLookup } from '../../src/consumer/group-lookup.js'
-import { topicMark } from '../../src/consumer/start.js'
+import { offsetMetadataOf } from '../../src/consumer/start.js'
 import { notesPartitions } from '../../src/format/notes/topic.js'
 import { keyPartition } from '../../src/format/partition.js'
 import type { GroupReadOptions } from '../../src/index.js'
@@ -31,7 +31,7 @@ beforeEach(() => {
 
 const notes = '__coordination_notes'
 const seeing = (changes: Changes) => watchedClient({ kafka: responding(changes) })
-const storedMark = (): string => cluster.committedOffsets('billing')[0]?.metadata ?? ''
+const storedMetadata = (): string => cluster.committedOffsets('billing')[0]?.metadata ?? ''
 
 /** One term that reads to the end and commits. */
 async function term({ client, warnings } = connect(), options: Partial<GroupReadOptions> = {}) {
@@ -62,9 +62,9 @@ describe('the metadata of an offset', () => {
     ['mandate-landmark c 1:2:3 partitions=12', 'c', { landmark }, undefined],
     ['mandate-count c notes partitions=12', 'c', {}, 'notes'],
     [null, undefined, { topicId: 'id' }, 'notes'],
-  ])('keeps the released form %s', (mark, clusterId, known, topic) => {
+  ])('keeps the released form %s', (offsetMetadata, clusterId, known, topic) => {
     const position = { offset: 2n, leaderEpoch: 0, topicId: undefined, firstPartitions: 12, ...known }
-    expect(topicMark(clusterId, position, topic)).toBe(mark)
+    expect(offsetMetadataOf(clusterId, position, topic)).toBe(offsetMetadata)
   })
 
   test.each([
@@ -72,9 +72,9 @@ describe('the metadata of an offset', () => {
     ['last batch', redpanda],
   ])('tells a new topic from the old one by its %s', async (_, server) => {
     await term(connectTo(server))
-    const mark = storedMark()
+    const offsetMetadata = storedMetadata()
     makeAgain()
-    await overwrite(3n, mark)
+    await overwrite(3n, offsetMetadata)
     expect(await term(connectTo(server))).toEqual({
       values: numbers(5, 10),
       warnings: [expect.stringContaining('recreated')],
@@ -97,10 +97,10 @@ describe('the metadata of an offset', () => {
 
   test('is committed again at a start if it lacks the partition count', async () => {
     await term()
-    const mark = storedMark()
-    await overwrite(3n, mark.replace(' partitions=1', ''))
+    const offsetMetadata = storedMetadata()
+    await overwrite(3n, offsetMetadata.replace(' partitions=1', ''))
     await term()
-    expect(storedMark()).toBe(mark)
+    expect(storedMetadata()).toBe(offsetMetadata)
   })
 })
 
@@ -141,7 +141,7 @@ describe('a position', () => {
   ])('%s', async (_, version, offset, topic, values) => {
     await term()
     write(0, ['3', '4'])
-    await overwrite(offset, storedMark().replace(notes, topic))
+    await overwrite(offset, storedMetadata().replace(notes, topic))
     expect((await term(seeing(withEndTxn(version)))).values).toEqual(values)
   })
 

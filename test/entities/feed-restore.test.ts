@@ -218,13 +218,13 @@ describe('a restore on a mirrored cluster', { timeout: 60_000 }, () => {
     'mandate other AAAA __coordination_fleet partitions=2',
     'mandate-landmark other 1:2:3 __coordination_fleet partitions=2',
     'mandate-count other __coordination_fleet partitions=2',
-  ])("does not take an offset with the mark '%s' for a reset", async (mark) => {
+  ])("does not take an offset with the mark '%s' for a reset", async (offsetMetadata) => {
     await applyFour()
     const { text } = await exported({}, 'accounts')
     const later = Array.from({ length: 50 }, () => Math.ceil(clock.wallNow()))
     const times = withApplied([later, later])
     mirror(times)
-    await reset('copy', 52n, mark)
+    await reset('copy', 52n, offsetMetadata)
     await imported(text)
     await obey('copy', await run('copy'), times)
     expect(await run('copy')).toBe(104)

@@ -29,7 +29,7 @@ export interface ProcessTable {
   /** The process that has looked. */
   readonly ownPid: number
   /** Whether the process was started with the `MANDATE_*` values of the command. */
-  isMarked(pid: number): boolean
+  hasCommandVariables(pid: number): boolean
   /** False if the process has cleared its variables, or has overwritten them with a title. */
   hasVariables(pid: number): boolean
 }
@@ -59,12 +59,12 @@ const daemonizesWithinMs = 1_000
 
 /** The lineage without the processes that have gone, and with those that have come. */
 export function trace<Known extends Lineage>(lineage: Known, table: ProcessTable): Known {
-  const { rows, isMarked } = table
+  const { rows, hasCommandVariables } = table
   const { commandId, since = 0 } = lineage
   const known = new Set([commandId, ...(lineage.seen ?? [])])
   const isOrphan = orphanTest(table)
   const roots = rows.filter(
-    (row) => known.has(row.id) || (row.startedAt >= since && isOrphan(row) && isMarked(row.pid)),
+    (row) => known.has(row.id) || (row.startedAt >= since && isOrphan(row) && hasCommandVariables(row.pid)),
   )
   const sessions = innerSessionsOf(lineage, withDescendants(roots, rows), table)
   const members = rows.filter(({ session }) => sessions.has(session))

@@ -17,13 +17,13 @@ const lineBuffer = Buffer.alloc(2_048)
  * system does not tell.
  */
 export function processTable(marks: readonly string[], onlyPids?: readonly number[]): ProcessTable {
-  const isMarked = (pid: number): boolean => {
+  const hasCommandVariables = (pid: number): boolean => {
     const variables = variablesOf(pid)
-    return variables !== undefined && marks.every((mark) => variables.includes(mark))
+    return variables !== undefined && marks.every((variable) => variables.includes(variable))
   }
   const hasVariables = (pid: number): boolean => variablesOf(pid)?.some((entry) => /^\w+=/.test(entry)) ?? true
   const found = process.platform === 'linux' ? rowsOfProc(onlyPids ?? runningPids()) : { rows: rowsOfPs() }
-  return { ...found, ownPid: process.pid, isMarked, hasVariables }
+  return { ...found, ownPid: process.pid, hasCommandVariables, hasVariables }
 }
 
 /** Only Linux gives the row of a zombie. */

@@ -136,9 +136,11 @@ export function stopTimes(earlier: StopTimes | undefined, now: number, graceMs: 
  * The orphans that every stop by `run` spares. Released programs rely on the survival of those that only an earlier
  * look can find: the ones without the variables, or in another session.
  */
-function freedApart({ freed = [], session }: Family, { rows, isMarked }: ProcessTable): readonly string[] {
+function freedApart({ freed = [], session }: Family, { rows, hasCommandVariables }: ProcessTable): readonly string[] {
   const ids = new Set(freed)
-  return rows.filter((row) => ids.has(row.id) && !(row.session === session && isMarked(row.pid))).map(({ id }) => id)
+  return rows
+    .filter((row) => ids.has(row.id) && !(row.session === session && hasCommandVariables(row.pid)))
+    .map(({ id }) => id)
 }
 
 function withTerms(family: Family, termOf: (relative: Relative) => TermTime): Family {

@@ -1,10 +1,10 @@
 /** Writes all that a durable fleet has committed as the lines of a backup. It writes nothing to Kafka. */
 import { type ClientInternals, stateTopicSpec, type TimedRecord } from '../../client/internals.js'
 import type { FeedRow } from '../../format/fleet/feed-records.js'
-import { markKey } from '../../format/fleet/mark.js'
 import { messageIdBytes, messageIdOf } from '../../format/fleet/message.js'
 import { parseFleetName } from '../../format/fleet/names.js'
 import { wayOf } from '../../format/fleet/state.js'
+import { watermarkKey } from '../../format/fleet/watermark.js'
 import { retryListOffset } from '../../kafka/requests/at-leader.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import { feedRecordIn } from '../feeds/start-rules.js'
@@ -73,7 +73,7 @@ export async function exportFleet(client: ClientInternals, name: string, options
   const startedAt = Math.floor(runtime.wallNow())
   const feedSource = { pass, fleet, startedAt, timeoutMs }
   const spec = stateTopicSpec(settings, fleet, false)
-  const tailer = await services.tail(spec, `state ${fleet}`, deadline(), { keysAndValuesOf: [markKey] })
+  const tailer = await services.tail(spec, `state ${fleet}`, deadline(), { keysAndValuesOf: [watermarkKey] })
   const source = { services, pass, fleet, partitions, tailer, deadline, timerCharacters, other }
   let early: Awaited<ReturnType<typeof saveFeeds>> | undefined
   try {

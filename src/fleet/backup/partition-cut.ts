@@ -6,7 +6,7 @@
  */
 import { coordinationError } from '../../base/errors.js'
 import { keyKind } from '../../format/fleet/key-kind.js'
-import { type Mark, markIn } from '../../format/fleet/mark.js'
+import { type Watermark, watermarkIn } from '../../format/fleet/watermark.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { SettledRecord } from '../../topics/read/markers.js'
 import type { Tailer } from '../../topics/read/tailer.js'
@@ -26,9 +26,9 @@ const usualMarkerMs = 100
 
 export class PartitionCut {
   readonly offsets: NewestOffsets
-  mark: Mark | undefined
+  watermark: Watermark | undefined
   /** The first offsets of the transactions whose markers a stale replica has missed. */
-  readonly unmarked: bigint[] = []
+  readonly withoutMarker: bigint[] = []
   #undecodable: string | undefined
   /** By append time, the latest of the slow markers. */
   readonly #slowMarkers = new Map<bigint, bigint>()
@@ -51,7 +51,7 @@ export class PartitionCut {
         cut = new PartitionCut(options)
       },
       records: (records, settledBelow) => cut.#take(records, Number(settledBelow)),
-      missedMarker: (offset) => void cut.unmarked.push(offset),
+      missedMarker: (offset) => void cut.withoutMarker.push(offset),
       caughtUp: () => undefined,
       topicChanged: () => undefined,
       undecodable: (offset, reason) => {
@@ -89,7 +89,7 @@ export class PartitionCut {
     let last: SettledRecord | undefined
     for (const record of records) {
       const { key, value, appendTime = 0n, markerTime = 0n } = record
-      if (key !== null && keyKind(key) === 'mark') this.mark = markIn(record, tailer.topicId)
+      if (key !== null && keyKind(key) === 'watermark') this.watermark = watermarkIn(record, tailer.topicId)
       if (key === null || !isWanted(key)) continue
       const offset = Number(record.offset)
       if (offsets.isOutdated(key, offset)) continue

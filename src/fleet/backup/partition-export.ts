@@ -68,11 +68,15 @@ export async function checkExportable(source: PartitionSource, partition: number
 /**
  * The second pass reads committed records, which a stale broker withholds behind a transaction that it has left open.
  */
-async function checkReadable(source: PartitionSource, partition: number, { unmarked }: PartitionCut): Promise<void> {
-  if (unmarked.length === 0) return
+async function checkReadable(
+  source: PartitionSource,
+  partition: number,
+  { withoutMarker }: PartitionCut,
+): Promise<void> {
+  if (withoutMarker.length === 0) return
   const place = { topic: source.tailer.topic, partition }
   const stable = await retryListOffset(source.services.cluster, place, 'stable', source.deadline())
-  if (unmarked.every((offset) => offset < stable)) return
+  if (withoutMarker.every((offset) => offset < stable)) return
   const message = `${place.topic}-${partition} cannot be exported, because its leader has a stale replica, in which the transaction at offset ${stable} stays open. Replace that replica, and export again; see ${staleReplicaRunbook}`
   throw retriableError(message)
 }

@@ -3,7 +3,6 @@ import type { TimedRecord } from '../../client/internals.js'
 import { utf8, utf8Text } from '../../format/bytes.js'
 import { importKey } from '../../format/fleet/import-record.js'
 import { keyKind } from '../../format/fleet/key-kind.js'
-import { covers, markKey } from '../../format/fleet/mark.js'
 import { encodeDiscardKey, type MessageKey, parseMessageKey } from '../../format/fleet/message.js'
 import { type EntityName, entityNamed, type FleetName } from '../../format/fleet/names.js'
 import {
@@ -16,6 +15,7 @@ import {
   stateHeader,
 } from '../../format/fleet/state.js'
 import { encodeTimers, keyOfTimer, parseTimersKey, timersInForce } from '../../format/fleet/timers.js'
+import { covers, watermarkKey } from '../../format/fleet/watermark.js'
 import { headerValue } from '../../format/headers.js'
 import { decoded } from '../../topics/table/rows.js'
 import { datesOf } from '../durable/id-dates.js'
@@ -29,7 +29,7 @@ export type EntityKey = { readonly entity: EntityName } & (
   | { readonly kind: 'message'; readonly message: MessageKey }
 )
 
-const topicKeys: ReadonlySet<string | undefined> = new Set([markKey, partitionsKey, placementKey, importKey])
+const topicKeys: ReadonlySet<string | undefined> = new Set([watermarkKey, partitionsKey, placementKey, importKey])
 /** `datesOf` gives no date after its reader's time. With this time, it gives dates on the brokers' clock. */
 const never = Number.MAX_SAFE_INTEGER
 const endOfTime = { monotonic: never, member: never, broker: never, idMs: never, slowestWriteMs: 0 }
@@ -97,7 +97,7 @@ function messageEntry(
 ): RecordEntry | undefined {
   const { entity, id, afterMs } = message
   const dueAt = Number(record.timestamp) + afterMs
-  if (covers(cut.mark, { offset: Number(record.offset), dueAt }) || has(cut, encodeDiscardKey(message)))
+  if (covers(cut.watermark, { offset: Number(record.offset), dueAt }) || has(cut, encodeDiscardKey(message)))
     return undefined
   const headers = record.headers.map(([name, bytes]) => [name, bytes && bytesFor(bytes)] as const)
   return { kind: 'message', entity, id, dueAt: afterMs > 0 ? dueAt : undefined, value: bytesFor(value), headers }
@@ -109,7 +109,7 @@ function timersEntry(
   value: Uint8Array,
   record: TimedRecord,
 ): RecordEntry | undefined {
-  const all = timersInForce({ ...record, value }, has(cut, entity), cut.mark)
+  const all = timersInForce({ ...record, value }, has(cut, entity), cut.watermark)
   const kept = all.filter(({ id }) => !has(cut, encodeDiscardKey(keyOfTimer(entity, id))))
   if (kept.length === 0) return undefined
   return { kind: 'timers', entity, value: kept.length === all.length ? bytesFor(value) : encodeTimers(kept) }

@@ -114,8 +114,8 @@ export class Meter {
 
   #sends(now: number): number {
     const { begun, settled } = this.#options.member.sendProgress
-    const marks = this.#backlog.at(-1)?.begun === begun ? this.#backlog : [...this.#backlog, { at: now, begun }]
-    this.#backlog = marks.filter((mark) => mark.begun > settled)
+    const samples = this.#backlog.at(-1)?.begun === begun ? this.#backlog : [...this.#backlog, { at: now, begun }]
+    this.#backlog = samples.filter((sample) => sample.begun > settled)
     return clamped((now - (this.#backlog[0]?.at ?? now)) / longestSendMs)
   }
 

@@ -210,9 +210,10 @@ export class MemberStorage implements EntityStorage {
    */
   async removeTimer({ id, recordsOf }: TimerRemoval): Promise<boolean> {
     const [state, record] = await this.#reading(async (found, deadline) => [found, await this.#timersRecord(deadline)])
-    const mark = this.#context.store.inboxOf(this.#place.partition)?.marked.mark
+    const watermark = this.#context.store.inboxOf(this.#place.partition)?.storedWatermark.watermark
     const stored = record?.value ? timersOrUnknown(record.value, Number.POSITIVE_INFINITY) : []
-    const isVoid = !record || areVoid(stored, { offset: Number(record.offset), hasState: state !== undefined, mark })
+    const isVoid =
+      !record || areVoid(stored, { offset: Number(record.offset), hasState: state !== undefined, watermark })
     const left = stored.filter((timer) => timer.id !== id)
     const wasSet = !isVoid && left.length < stored.length
     // A record that cannot be decoded stays, unless it is what was discarded.
@@ -274,10 +275,12 @@ export class MemberStorage implements EntityStorage {
   /** @throws `SCHEMA` */
   #timersOf(record: FoundRecord | null | undefined, state: LoadedState | undefined): LoadedEntity['timers'] {
     if (!record?.value) return undefined
-    const mark = this.#context.store.inboxOf(this.#place.partition)?.marked.mark
+    const watermark = this.#context.store.inboxOf(this.#place.partition)?.storedWatermark.watermark
     try {
       const timers = state === undefined ? [] : decodeTimers(record.value)
-      return areVoid(timers, { offset: Number(record.offset), hasState: state !== undefined, mark }) ? 'void' : timers
+      return areVoid(timers, { offset: Number(record.offset), hasState: state !== undefined, watermark })
+        ? 'void'
+        : timers
     } catch (error) {
       throw undecodable(this.names, error, 'list of named timers')
     }

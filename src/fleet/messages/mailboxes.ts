@@ -4,18 +4,18 @@ import type { EntityName } from '../../format/fleet/names.js'
 import type { Inbox } from '../durable/store/inbox.js'
 import { AttemptLog, type AttemptLogOptions } from './attempt-log.js'
 import { type InboxStatus, Mailbox, type MailboxContext } from './mailbox.js'
-import { MarkWriter, type MarkWriterOptions } from './mark-writer.js'
 import { Pauses } from './pauses.js'
+import { WatermarkWriter, type WatermarkWriterOptions } from './watermark-writer.js'
 
 export type MailboxesOptions = Omit<MailboxContext, 'attempts' | 'emptied' | 'paused'> &
   AttemptLogOptions &
-  MarkWriterOptions
+  WatermarkWriterOptions
 
 export class Mailboxes {
   readonly partition: number
   readonly inbox: Inbox
   /** A fleet without `receive` writes no marks. */
-  readonly marks: MarkWriter | undefined
+  readonly watermarkWriter: WatermarkWriter | undefined
   readonly #context: MailboxContext
   readonly #pauses = new Pauses()
   /** The mailboxes that do not pause. */
@@ -24,7 +24,7 @@ export class Mailboxes {
   constructor(options: MailboxesOptions) {
     this.partition = options.partition
     this.inbox = options.inbox
-    this.marks = options.receive && new MarkWriter(options)
+    this.watermarkWriter = options.receive && new WatermarkWriter(options)
     this.#context = {
       ...options,
       attempts: new AttemptLog(options),
@@ -122,8 +122,8 @@ export class Mailboxes {
 
   /** Call it when all entities of the partition have ended. Undefined if there is nothing to await. Never rejects. */
   writeLast(): Promise<void> | undefined {
-    const [withdrawn, marked] = [this.#context.attempts.withdraw(), this.marks?.finish()]
-    return withdrawn?.then(() => marked) ?? marked
+    const [withdrawn, watermarkWritten] = [this.#context.attempts.withdraw(), this.watermarkWriter?.finish()]
+    return withdrawn?.then(() => watermarkWritten) ?? watermarkWritten
   }
 
   #find(entity: EntityName): Mailbox | undefined {

@@ -6,10 +6,10 @@ import type { LoopBudget } from '../durable/turns/loop-budget.js'
 import type { AttemptLogOptions } from './attempt-log.js'
 import type { Recipients } from './discarding.js'
 import { Mailboxes, type MailboxesOptions } from './mailboxes.js'
-import { lapseText, markEveryMs } from './mark-writer.js'
 import { MessageHealth, type MessageHealthOptions } from './message-health.js'
 import type { Search } from './search.js'
 import { Slots } from './slots.js'
+import { lapseText, watermarkEveryMs } from './watermark-writer.js'
 
 export interface SchedulerOptions extends Recipients, MessageHealthOptions {
   readonly search: Search
@@ -31,7 +31,7 @@ export class Scheduler {
   readonly #slots: Slots
   readonly #process: AttemptLogOptions['process']
   #timer: Timer | undefined
-  #markTimer: Timer | undefined
+  #watermarkTimer: Timer | undefined
   #isRoundQueued = false
 
   constructor(options: SchedulerOptions) {
@@ -58,7 +58,9 @@ export class Scheduler {
   }
 
   get notice(): readonly string[] {
-    const lapsed = this.mailboxes.filter(({ marks }) => marks?.hasLapsed).map(({ partition }) => partition)
+    const lapsed = this.mailboxes
+      .filter(({ watermarkWriter }) => watermarkWriter?.hasLapsed)
+      .map(({ partition }) => partition)
     return [this.health.notice ?? [], lapsed.length === 0 ? [] : lapseText(this.#options.store.topic, lapsed)].flat()
   }
 
@@ -69,7 +71,7 @@ export class Scheduler {
     this.#queue.add(mailboxes)
     this.#options.search.fleets.add(this.#slots)
     this.wake()
-    if (mailboxes.marks !== undefined) this.#markTimer ??= this.#markLater()
+    if (mailboxes.watermarkWriter !== undefined) this.#watermarkTimer ??= this.#writeWatermarksLater()
     return mailboxes
   }
 
@@ -78,8 +80,8 @@ export class Scheduler {
     mailboxes.close()
     if (this.#queue.size > 0) return
     this.#timer?.cancel()
-    this.#markTimer?.cancel()
-    this.#markTimer = undefined
+    this.#watermarkTimer?.cancel()
+    this.#watermarkTimer = undefined
     this.#slots.rest()
     this.#options.search.fleets.delete(this.#slots)
   }
@@ -99,11 +101,11 @@ export class Scheduler {
     })
   }
 
-  #markLater(): Timer {
-    return this.#options.runtime.setTimer(markEveryMs, () => {
-      this.#markTimer = this.#markLater()
+  #writeWatermarksLater(): Timer {
+    return this.#options.runtime.setTimer(watermarkEveryMs, () => {
+      this.#watermarkTimer = this.#writeWatermarksLater()
       inNoCallersContext(() => {
-        for (const { marks } of this.#queue) marks?.tick()
+        for (const { watermarkWriter } of this.#queue) watermarkWriter?.tick()
       })
     })
   }

@@ -3,7 +3,6 @@ import { type ClientInternals, stampOf } from '../../client/internals.js'
 import { isSameBytes } from '../../format/bytes.js'
 import { type Attempts, attemptsIn, isPostponed, nextAttemptAt, noAttempts } from '../../format/fleet/attempts.js'
 import { keyKind, namesMessage } from '../../format/fleet/key-kind.js'
-import { covers } from '../../format/fleet/mark.js'
 import {
   decodeMessageValue,
   encodeDiscardKey,
@@ -22,6 +21,7 @@ import {
   timersInForce,
   unknownTimerId,
 } from '../../format/fleet/timers.js'
+import { covers } from '../../format/fleet/watermark.js'
 import type { AskOptions } from '../../index.js'
 import { decoded } from '../../topics/table/rows.js'
 import { type EntityRecord, selectedRecords } from './stored-state.js'
@@ -187,8 +187,8 @@ function nameIn(key: Uint8Array): Uint8Array {
 }
 
 function timerEntries(record: EntityRecord): readonly MessageEntry[] {
-  const { entity, message, mark, hasState = false } = record
-  const timers = timersInForce(message, hasState, mark)
+  const { entity, message, watermark, hasState = false } = record
+  const timers = timersInForce(message, hasState, watermark)
   return timers.map((timer) => ({ kind: 'message', key: keyOfTimer(entity as EntityName, timer.id), record, timer }))
 }
 
@@ -207,9 +207,10 @@ export function dueAtOfEntry({ key, record, timer }: MessageEntry): number {
   return timer?.dueAt ?? Number(record.message.timestamp) + key.afterMs
 }
 
-export function isStopped({ key, record: { mark, message } }: MessageEntry): boolean {
+export function isStopped({ key, record: { watermark, message } }: MessageEntry): boolean {
   return (
-    !key.isNamed && covers(mark, { offset: Number(message.offset), dueAt: Number(message.timestamp) + key.afterMs })
+    !key.isNamed &&
+    covers(watermark, { offset: Number(message.offset), dueAt: Number(message.timestamp) + key.afterMs })
   )
 }
 

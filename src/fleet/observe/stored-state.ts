@@ -14,7 +14,6 @@ import {
 } from '../../client/internals.js'
 import { isSameBytes, utf8Text } from '../../format/bytes.js'
 import { keyKind } from '../../format/fleet/key-kind.js'
-import { type Mark, markIn } from '../../format/fleet/mark.js'
 import {
   type EntityName,
   entityNamed,
@@ -23,6 +22,7 @@ import {
   parseFleetName,
 } from '../../format/fleet/names.js'
 import { decodeStateHeader, stateHeader } from '../../format/fleet/state.js'
+import { type Watermark, watermarkIn } from '../../format/fleet/watermark.js'
 import { keyPartition } from '../../format/partition.js'
 import type { AskOptions, CoordinationClient, ReadMessage } from '../../index.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
@@ -45,7 +45,7 @@ export interface EntityRecord extends StoredState {
   /** The record lies in another partition than its entity, where no member looks for it. */
   readonly isMisplaced?: true
   /** The mark of the record's partition. */
-  readonly mark?: Mark | undefined
+  readonly watermark?: Watermark | undefined
   /** Whether the entity has a state. Only set if the selection `tracksStates`. */
   readonly hasState?: boolean
 }
@@ -82,7 +82,7 @@ export interface Passes extends StateTopic, PassOptions {
 interface Newest {
   readonly offsets: KeyHashTable
   readonly states: KeyHashTable | undefined
-  readonly mark: Mark | undefined
+  readonly watermark: Watermark | undefined
 }
 
 /** @throws `TOPIC`, with the setting `existence` if the topic is missing; `CONFIG`; as `CoordinationClient.read`. */
@@ -186,7 +186,7 @@ async function newestOffsets(
   pass: PassOptions & StateTopic,
   { isWanted, tracksStates, entity }: Selection,
 ): Promise<Newest> {
-  let mark: Mark | undefined
+  let watermark: Watermark | undefined
   const seed = Math.floor(services.runtime.random() * 2 ** 31)
   const offsets = new KeyHashTable(seed)
   const states = tracksStates ? new KeyHashTable(seed) : undefined
@@ -195,13 +195,13 @@ async function newestOffsets(
   for await (const records of passOver(services, partition, pass)) {
     for (const { key, value, offset } of records) {
       if (key === null) continue
-      if (keyKind(key) === 'mark') mark = markIn({ value, offset }, pass.topicId)
+      if (keyKind(key) === 'watermark') watermark = watermarkIn({ value, offset }, pass.topicId)
       const kept = isWanted(key) ? offsets : isTracked(key) ? states : undefined
       if (value === null) kept?.delete(key)
       else kept?.set(key, Number(offset))
     }
   }
-  return { offsets, states, mark }
+  return { offsets, states, watermark }
 }
 
 /**
@@ -214,7 +214,7 @@ async function* pendingRecords(
   fleet: FleetName,
   partition: number,
   pass: PassOptions & StateTopic,
-  { offsets: pending, states, mark }: Newest,
+  { offsets: pending, states, watermark }: Newest,
   { nameIn, takesMisplaced }: Selection,
 ): AsyncGenerator<readonly EntityRecord[]> {
   for await (const records of passOver(services, partition, pass)) {
@@ -230,7 +230,7 @@ async function* pendingRecords(
       const message = messageOf(record, true)
       if (entity === undefined || !hasState(message)) continue
       const facts = { ...(isMisplaced && { isMisplaced }), ...(states && { hasState: states.get(name) !== undefined }) }
-      settled.push({ entity, topic: pass.topic, partition, message, mark, ...facts })
+      settled.push({ entity, topic: pass.topic, partition, message, watermark, ...facts })
     }
     if (settled.length > 0) yield settled
     if (pending.size === 0) return

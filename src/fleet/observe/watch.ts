@@ -83,7 +83,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
       changed: (keys) => {
         const rows = this.#regroup(log) ? undefined : keys?.flatMap((key) => (key.kind === 'entity' ? key.entity : []))
         const within = rows?.flatMap((row) => this.#partitioned?.names.get(row) ?? []) ?? []
-        this.#mark(log, rows?.concat(within) ?? all())
+        this.#markChanged(log, rows?.concat(within) ?? all())
       },
       ended: () => this.#news.notify(),
     })
@@ -93,7 +93,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     })
     for (const unlisten of [unlistenLog, unlistenPeers]) whenAborted(signal, unlisten)
     this.#regroup(log)
-    this.#mark(log, all())
+    this.#markChanged(log, all())
     for (;;) {
       // Taken before the yields, so that a change during them is not missed.
       const news = this.#news.wait()
@@ -102,7 +102,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
       // changing the entities' rows, so the log's listener does not report them. Mark them as changed here.
       const isConcerned = (entity: EntityName) =>
         members.has(log.view.entities.newest.get(this.#rowOf(log, entity))?.row?.owner?.member)
-      if (members.size > 0) this.#mark(log, all().filter(isConcerned))
+      if (members.size > 0) this.#markChanged(log, all().filter(isConcerned))
       members.clear()
       for (const entity of [...this.#changed]) {
         signal.throwIfAborted()
@@ -135,7 +135,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     return true
   }
 
-  #mark(log: FleetLog, entities: readonly EntityName[]): void {
+  #markChanged(log: FleetLog, entities: readonly EntityName[]): void {
     for (const entity of entities) {
       const isWatched = this.#named?.has(entity) ?? (this.#reported.has(entity) || log.ownerOf(entity) !== undefined)
       if (isWatched) this.#changed.add(entity)

@@ -1,6 +1,6 @@
 /** Tells the kinds of keys in a state topic apart. */
 import { isSameBytes } from '../bytes.js'
-import { markKeyBytes } from './mark.js'
+import { watermarkKeyBytes } from './watermark.js'
 
 /** An entity's name is the key of its state. Any other key begins with a slash and one of these letters. */
 const letters = {
@@ -11,7 +11,7 @@ const letters = {
   ids: 'i',
   message: 'm',
   layout: 'p',
-  mark: 'r',
+  watermark: 'r',
   timers: 't',
 } as const
 
@@ -28,7 +28,7 @@ for (const [kind, letter] of Object.entries(letters)) kindByLetter[letter.charCo
 export function keyKind(key: Uint8Array): KeyKind {
   if (key[0] !== slash) return 'state'
   const kind = kindByLetter[key[1] ?? 0] ?? 'other'
-  if (kind === 'mark' && !isSameBytes(key, markKeyBytes)) return 'other'
+  if (kind === 'watermark' && !isSameBytes(key, watermarkKeyBytes)) return 'other'
   return kind === 'timers' && key[2] !== slash ? 'other' : kind
 }
 

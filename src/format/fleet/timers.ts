@@ -8,9 +8,9 @@ import { utf8, utf8Text } from '../bytes.js'
 import { formatVersion } from '../version.js'
 import { documentIn, isWithin } from './document.js'
 import { keyKind } from './key-kind.js'
-import { covers, type Mark } from './mark.js'
 import { isMessageId, type MessageKey } from './message.js'
 import { type EntityName, entityNamed, type FleetName } from './names.js'
+import { covers, type Watermark } from './watermark.js'
 
 export interface StoredTimer {
   /** In ms since 1970, on the brokers' clock. */
@@ -125,17 +125,21 @@ export function isTimerName(name: unknown): name is string {
  */
 export function areVoid(
   [first]: readonly StoredTimer[],
-  { offset, hasState, mark }: { readonly offset: number; readonly hasState: boolean; readonly mark: Mark | undefined },
+  {
+    offset,
+    hasState,
+    watermark,
+  }: { readonly offset: number; readonly hasState: boolean; readonly watermark: Watermark | undefined },
 ): boolean {
-  return !hasState || (first !== undefined && covers(mark, { offset, dueAt: first.dueAt }))
+  return !hasState || (first !== undefined && covers(watermark, { offset, dueAt: first.dueAt }))
 }
 
 /** The timers of a record, or none if they `areVoid`. */
 export function timersInForce(
   record: { readonly value: Uint8Array; readonly offset: bigint | string; readonly timestamp: bigint | string },
   hasState: boolean,
-  mark: Mark | undefined,
+  watermark: Watermark | undefined,
 ): readonly StoredTimer[] {
   const timers = timersOrUnknown(record.value, Number(record.timestamp))
-  return areVoid(timers, { offset: Number(record.offset), hasState, mark }) ? [] : timers
+  return areVoid(timers, { offset: Number(record.offset), hasState, watermark }) ? [] : timers
 }

@@ -38,17 +38,17 @@ export function termNotes(
     async read() {
       const table = await notes.open(role, signal)
       await table.readToEnd(soon())
-      const unmarked = [...table.openRows()].findLast(
+      const withoutMarker = [...table.openRows()].findLast(
         ({ producerId, producerEpoch }) => producerId === token.producerId && producerEpoch < token.producerEpoch,
       )
-      if (unmarked !== undefined) {
+      if (withoutMarker !== undefined) {
         // This term's next marker decides such rows. So it comes first, or the leader would act on rows that then
         // change.
         const { topic, partition } = table
         await producer.runTransaction((transaction, deadline) =>
           transaction.send([{ topic, partition, records: [] }], deadline),
         )
-        await table.readMarker(token.producerId, unmarked.offset, soon())
+        await table.readMarker(token.producerId, withoutMarker.offset, soon())
       }
       // The commit of a `send` with a note is answered before its marker is in the log.
       const offset = producer.transactions.lastNotesOffset

@@ -32,8 +32,8 @@ export function replaceLargeIntegers(
 export function stringifyWithBigInts(value: unknown): string | undefined {
   const stringify = (marker: string): string | undefined =>
     JSON.stringify(value, (_, item: unknown) => (typeof item === 'bigint' ? `${marker}${item}` : item))
-  const unmarked = stringify('')
+  const untagged = stringify('')
   let count = 0
-  while (unmarked?.includes(`bigint${count}:`)) count = count * 10 + 1
+  while (untagged?.includes(`bigint${count}:`)) count = count * 10 + 1
   return stringify(`bigint${count}:`)?.replace(new RegExp(`"bigint${count}:(-?\\d+)"`, 'g'), '$1')
 }

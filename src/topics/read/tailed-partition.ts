@@ -148,7 +148,7 @@ export function failWaiters({ waiters }: TailedPartition, error: unknown): void 
 }
 
 /** The error of a wait that has read far enough, and lacks only the producer's marker. Undefined for any other wait. */
-export function unmarkedError(
+export function missingMarkerError(
   topic: string,
   tailed: TailedPartition,
   { end, producerId }: Pick<EndWaiter, 'end' | 'producerId'>,

@@ -45,12 +45,12 @@ import {
   emptyMarkerWarning,
   failWaiters,
   hasReached,
+  missingMarkerError,
   noteHighWatermark,
   noteSkippedFetch,
   type PartitionReader,
   type ReadFromEarliest,
   type TailedPartition,
-  unmarkedError,
   unreachedError,
 } from './tailed-partition.js'
 import { type TopicChange, TopicIdentityCheck, type TopicIdentityOptions } from './topic-identity.js'
@@ -419,7 +419,7 @@ export class Tailer {
     const wait = waitWithin<EndReached>(
       this.#cluster.runtime,
       deadline,
-      () => unmarkedError(this.topic, tailed, { end, producerId }) ?? unreachedError(this.topic, tailed, end),
+      () => missingMarkerError(this.topic, tailed, { end, producerId }) ?? unreachedError(this.topic, tailed, end),
     )
     const waiter: EndWaiter = { end, producerId, wait }
     tailed.waiters.add(waiter)

@@ -1,7 +1,7 @@
 /** What an export leaves out, and what it makes of writes and compaction that run beside it. */
 import { expect, test } from 'vitest'
 import { internalsOf } from '../../../src/client/internals.js'
-import { encodeMark } from '../../../src/format/fleet/mark.js'
+import { encodeWatermark } from '../../../src/format/fleet/watermark.js'
 import { topicIdOf } from '../../../src/kafka/requests/source.js'
 import { clock, cluster, failure, pause, useCluster, withOrders } from '../../support/memory.js'
 import { overwrite, stateTopic, stored } from '../durable/wallets.js'
@@ -36,7 +36,7 @@ test('leaves out marks, attempts, and all that is stopped, void, discarded or mi
   const records = [
     [`/m/0/stopped/${a}`, body],
     [`/t/${c}`, timers('covered')],
-    ['/received', encodeMark({ topicId, offset: 2, dueAt: Math.floor(clock.wallNow()) + 60_000, except: [] })],
+    ['/received', encodeWatermark({ topicId, offset: 2, dueAt: Math.floor(clock.wallNow()) + 60_000, except: [] })],
     ...[a, c, d].map((name) => [name, '{}']),
     [`/m/0/kept/${a}`, body],
     [`/a/0/kept/${a}`, '{"version":0}'],

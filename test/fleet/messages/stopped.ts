@@ -1,6 +1,6 @@
 /** Leaves a message in a fleet's only partition that counts as brought back by a stale replica. */
 import { internalsOf } from '../../../src/client/internals.js'
-import { encodeMark, markKey } from '../../../src/format/fleet/mark.js'
+import { encodeWatermark, watermarkKey } from '../../../src/format/fleet/watermark.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import { topicIdOf } from '../../../src/kafka/requests/source.js'
 
@@ -11,7 +11,7 @@ export async function storeStoppedMessage(client: CoordinationClient, fleet: str
   const writer = await client.acquire(`former-${fleet}`)
   const [sent] = await writer.send({ topic, messages: [{ key: '/m/0/back/acme', value: '{"version":0,"body":30}' }] })
   const topicId = topicIdOf(internalsOf(client).services.cluster, topic) ?? ''
-  const value = encodeMark({ topicId, offset: Number(sent?.offset) + 1, dueAt: Date.now() + 1_000, except: [] })
-  await writer.send({ topic, messages: [{ key: markKey, value }] })
+  const value = encodeWatermark({ topicId, offset: Number(sent?.offset) + 1, dueAt: Date.now() + 1_000, except: [] })
+  await writer.send({ topic, messages: [{ key: watermarkKey, value }] })
   await writer.resign()
 }

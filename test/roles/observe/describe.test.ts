@@ -54,7 +54,7 @@ async function observing(
     readToEnd: async () => {
       seen += 1
     },
-    unmarkedLeaseOffsets: () => [],
+    leaseOffsetsWithoutMarker: () => [],
     readElsewhere: async () => {},
     applyLookup: () => {},
     stateOf: () => now().log,

@@ -17,7 +17,6 @@ import { decodeFeedRecord } from '../../../src/format/fleet/feed-records.js'
 import { decodeImportRecord } from '../../../src/format/fleet/import-record.js'
 import { decodeFleetKey, decodeKeyFor, knownFleet } from '../../../src/format/fleet/key.js'
 import { decodeLoadRow, encodeLoadRow } from '../../../src/format/fleet/load.js'
-import { decodeMark } from '../../../src/format/fleet/mark.js'
 import { decodeMemberRow } from '../../../src/format/fleet/member.js'
 import { decodeMessageValue, parseMessageKey } from '../../../src/format/fleet/message.js'
 import { parseFleetName } from '../../../src/format/fleet/names.js'
@@ -26,6 +25,7 @@ import { decodeIdsRecord, decodeLayout, decodeStateHeader, parseIdsKey } from '.
 import { decodeStoreKey } from '../../../src/format/fleet/store-key.js'
 import { decodeLeaseRow, decodeNodeRow } from '../../../src/format/fleet/store-rows.js'
 import { decodeTimers, parseTimersKey } from '../../../src/format/fleet/timers.js'
+import { decodeWatermark } from '../../../src/format/fleet/watermark.js'
 import { decodeBegan, decodeIncarnation } from '../../../src/format/headers.js'
 import { decodeKey } from '../../../src/format/key.js'
 import { decodeLease } from '../../../src/format/lease.js'
@@ -180,7 +180,7 @@ export const decoders: readonly Decoder[] = [
     messages.attempts.map(({ text }) => Buffer.from(text)),
   ),
   format(
-    decodeMark,
+    decodeWatermark,
     messages.marks.map(({ text }) => Buffer.from(text)),
   ),
   format(

@@ -70,8 +70,13 @@ describe.each(kinds())('$name', ({ kind }) => {
         await vi.waitFor(async () => expect(await booked()).toEqual(all), patient)
         expect(await returned.call('bank', 'messages', bob)).toMatchObject({ messages: [tomorrow] })
         await returned.end()
-        const mark = (await stored()).findLast(({ key, partition }) => String(key) === '/received' && partition === 1)
-        expect(JSON.parse(String(mark?.value)), 'the mark of this version, before or after the release').toMatchObject({
+        const watermark = (await stored()).findLast(
+          ({ key, partition }) => String(key) === '/received' && partition === 1,
+        )
+        expect(
+          JSON.parse(String(watermark?.value)),
+          'the mark of this version, before or after the release',
+        ).toMatchObject({
           topicId: expect.stringMatching(/^[\da-f]{32}$/),
           offset: expect.toSatisfy((offset: number) => offset > Number(lastReceipt?.offset)),
         })

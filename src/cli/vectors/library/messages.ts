@@ -12,7 +12,6 @@ import {
   parseAttemptsKey,
 } from '../../../format/fleet/attempts.js'
 import { isMessageOrDiscard, keyKind } from '../../../format/fleet/key-kind.js'
-import { covers, decodeMark, encodeMark, type Mark, markIn, markKey } from '../../../format/fleet/mark.js'
 import {
   decodeMessageValue,
   discardValue,
@@ -34,6 +33,14 @@ import {
   type StoredTimer,
   timersKey,
 } from '../../../format/fleet/timers.js'
+import {
+  covers,
+  decodeWatermark,
+  encodeWatermark,
+  type Watermark,
+  watermarkIn,
+  watermarkKey,
+} from '../../../format/fleet/watermark.js'
 import { keyPartition } from '../../../format/partition.js'
 import { bothWays, type Checks, type Fields, refuses, same, unhex } from './check.js'
 import { checkMessageLog, checkTimerLog, settledRecord } from './logs.js'
@@ -72,14 +79,17 @@ export const messageChecks: Checks = {
     bothWays(encodeAttempts, decodeAttempts, fields, text)
   },
   invalidPolicies: ({ text }: Fields<'text'>) => same(attemptsIn(Buffer.from(text)), noAttempts),
-  marks({ key, fields, text }: Fields<'key' | 'text'> & { fields: Mark }) {
-    same(markKey, key)
-    bothWays(encodeMark, decodeMark, fields, text)
+  marks({ key, fields, text }: Fields<'key' | 'text'> & { fields: Watermark }) {
+    same(watermarkKey, key)
+    bothWays(encodeWatermark, decodeWatermark, fields, text)
   },
-  invalidMarks: (vector: Fields<'text' | 'part'>) => refuses(decodeMark, vector.text, vector),
+  invalidMarks: (vector: Fields<'text' | 'part'>) => refuses(decodeWatermark, vector.text, vector),
   stops(vector: Fields<'text' | 'markOffset' | 'topicId' | 'offset' | 'dueAt'> & { isStopped: boolean }) {
-    const mark = markIn({ value: Buffer.from(vector.text), offset: BigInt(vector.markOffset) }, vector.topicId)
-    same(covers(mark, { offset: Number(vector.offset), dueAt: Number(vector.dueAt) }), vector.isStopped)
+    const watermark = watermarkIn(
+      { value: Buffer.from(vector.text), offset: BigInt(vector.markOffset) },
+      vector.topicId,
+    )
+    same(covers(watermark, { offset: Number(vector.offset), dueAt: Number(vector.dueAt) }), vector.isStopped)
   },
 }
 

@@ -8,7 +8,6 @@
 import { utf8 } from '../../../format/bytes.js'
 import { parseAttemptsKey } from '../../../format/fleet/attempts.js'
 import { isMessageOrDiscard, keyKind } from '../../../format/fleet/key-kind.js'
-import { covers, type Mark } from '../../../format/fleet/mark.js'
 import {
   encodeMessageKey,
   entityBytesOf,
@@ -25,6 +24,7 @@ import {
   parseTimersKey,
   unknownTimerId,
 } from '../../../format/fleet/timers.js'
+import { covers, type Watermark } from '../../../format/fleet/watermark.js'
 import { keyPartition } from '../../../format/partition.js'
 import type { OpenBatch, SettledRecord } from '../../../topics/read/markers.js'
 import { AttemptedMessages } from './attempted-messages.js'
@@ -50,12 +50,12 @@ export interface InboxOptions {
   changed(): void
 }
 
-export interface StoredMark {
-  readonly mark: Mark | undefined
+export interface StoredWatermark {
+  readonly watermark: Watermark | undefined
   readonly offset: number
 }
 
-export const unmarked: StoredMark = { mark: undefined, offset: -1 }
+export const noWatermark: StoredWatermark = { watermark: undefined, offset: -1 }
 
 /** The first message of its kind and entity in an open transaction. */
 interface OpenMessage {
@@ -80,7 +80,7 @@ export class Inbox {
   /** Stopped messages do not count. */
   count = 0
   /** The newest record of a mark that the index has read. Its `mark` is undefined if it does not count. */
-  marked: StoredMark = unmarked
+  storedWatermark: StoredWatermark = noWatermark
   /** The greatest offset and due time that a deleted message may have had. Both are negative if none was deleted. */
   readonly deleted = { offset: -1, dueAt: -1 }
   /** Counts the erasures of messages by this member. A message that was loaded before one may be gone. */
@@ -179,7 +179,7 @@ export class Inbox {
   /** Call it when the partition is read again. No earlier reference finds its message afterwards. */
   clear(): void {
     this.count = 0
-    this.marked = unmarked
+    this.storedWatermark = noWatermark
     this.#stopped.clear()
     this.#ignored.clear()
     this.#waiting = new MessageQueue()
@@ -270,7 +270,7 @@ export class Inbox {
    */
   stops(ref: MessageRef): boolean {
     if (this.#stopped.has(ref.offset)) return true
-    if (!covers(this.marked.mark, ref)) return false
+    if (!covers(this.storedWatermark.watermark, ref)) return false
     const key = this.#options.offsets().keyWith(ref.hash, ref.offset)
     if (key === undefined) return true
     // The entity finds these timers void, and deletes them.
@@ -283,12 +283,12 @@ export class Inbox {
 
   /** Stops all that the mark covers, so that no count or discard depends on a message having had its turn. */
   stopCovered(): void {
-    const { mark } = this.marked
-    if (mark === undefined) return
+    const { watermark } = this.storedWatermark
+    if (watermark === undefined) return
     const before = this.#stopped.size
     this.#waiting.walk((ref) => {
       this.stops(ref)
-      return rankOf(ref) < (ref.isTimer ? mark.dueAt : mark.offset)
+      return rankOf(ref) < (ref.isTimer ? watermark.dueAt : watermark.offset)
     })
     if (this.#stopped.size === before) return
     const { timers, undelayed } = this.#waiting

@@ -2,9 +2,9 @@
 import { type CoordinationError, coordinationError, retriableError } from '../../../base/errors.js'
 import { type Runtime, sleep } from '../../../base/runtime.js'
 import { isMessageOrDiscard, keyKind } from '../../../format/fleet/key-kind.js'
-import { markIn } from '../../../format/fleet/mark.js'
 import { isUndelayedKey } from '../../../format/fleet/message.js'
 import type { FleetName } from '../../../format/fleet/names.js'
+import { watermarkIn } from '../../../format/fleet/watermark.js'
 import type { Deadline } from '../../../kafka/requests/deadline.js'
 import { SharedRequests } from '../../../kafka/requests/shared-requests.js'
 import { oldestOpenOffset, type SettledRecord } from '../../../topics/read/markers.js'
@@ -45,7 +45,7 @@ type OpenRecords = ReadonlyMap<string, readonly SettledRecord[]>
 
 const unlimited: Deadline = { expiresAt: Number.POSITIVE_INFINITY }
 /** A mark's own record and its commit marker follow it, and call for no further mark. */
-const offsetsOfMark = 2
+const offsetsOfWatermark = 2
 
 /** After so long without a message, the owner no longer fetches after each of its own commits. */
 const quietMs = 5_000
@@ -98,7 +98,7 @@ export class StateIndex {
         this.#isComplete = true
         this.inbox.stopCovered()
         // A hole may be all that is left of a receipt.
-        this.inbox.noteDeleted(Number(options.tailer.holesEndOf(options.partition)) - 1 - offsetsOfMark)
+        this.inbox.noteDeleted(Number(options.tailer.holesEndOf(options.partition)) - 1 - offsetsOfWatermark)
         options.completed()
         if (this.erasures.lastAt >= 0) options.erased()
         this.soleWriter?.wake()
@@ -257,7 +257,7 @@ export class StateIndex {
   #take(records: readonly SettledRecord[], settledBelow: number): void {
     const offsets = this.#offsets
     const { tailer, values, layoutChanged, lastMessage } = this.#options
-    const { marked } = this.inbox
+    const { storedWatermark } = this.inbox
     const erasedAt = this.erasures.lastAt
     for (const record of records) {
       const { key } = record
@@ -272,13 +272,14 @@ export class StateIndex {
       if (replaced !== undefined) values?.release(replaced)
       if (record.value === null) this.erasures.takeTombstone(key, Number(record.appendTime ?? 0))
       if (isMessageOrDiscard(kind)) this.#takeMessage(key, record, replaced)
-      else if (kind === 'mark') this.inbox.marked = { mark: markIn(record, tailer.topicId), offset }
+      else if (kind === 'watermark')
+        this.inbox.storedWatermark = { watermark: watermarkIn(record, tailer.topicId), offset }
       else values?.add(offset, record)
       if (kind === 'attempts') this.inbox.takeAttempts(key, record)
       else if (kind === 'command') this.inbox.takeCommand(key, record)
       else if (kind === 'timers') this.#takeTimers(key, record, replaced)
     }
-    if (this.#isComplete && this.inbox.marked !== marked) this.inbox.stopCovered()
+    if (this.#isComplete && this.inbox.storedWatermark !== storedWatermark) this.inbox.stopCovered()
     this.erasures.noteAppend(Number(records.at(-1)?.appendTime ?? -1))
     if (this.#isComplete && this.erasures.lastAt > erasedAt) this.#options.erased()
     this.soleWriter?.indexedBelow(settledBelow)

@@ -16,11 +16,11 @@ import {
   stateRunbook,
   stateTopicSpec,
 } from '../../../client/internals.js'
-import { markKey } from '../../../format/fleet/mark.js'
 import type { FleetName } from '../../../format/fleet/names.js'
 import { partitionsKey, placementKey, stateHeader } from '../../../format/fleet/state.js'
 import { timersKeyPrefix } from '../../../format/fleet/timers.js'
 import { fleetTopic } from '../../../format/fleet/topic.js'
+import { watermarkKey } from '../../../format/fleet/watermark.js'
 import type { Deadline } from '../../../kafka/requests/deadline.js'
 import { retry } from '../../../kafka/requests/retry.js'
 import { unwritablePartitions } from '../../../kafka/requests/topic.js'
@@ -49,7 +49,7 @@ export async function openStateStore(
     spec,
     `state ${fleet}`,
     deadline,
-    cacheBytes > 0 ? { header: stateHeader } : { keysAndValuesOf: [markKey, timersKeyPrefix] },
+    cacheBytes > 0 ? { header: stateHeader } : { keysAndValuesOf: [watermarkKey, timersKeyPrefix] },
   )
   try {
     const layout = await ensureLayout(services.cluster, tailer, settings, deadline)

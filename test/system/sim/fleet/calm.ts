@@ -33,7 +33,7 @@ import {
   replacesOld,
   reportsStopped,
   sendsLateTimer,
-  waitsAcrossMark,
+  waitsAcrossWatermark,
 } from './messages/stale-replica.js'
 import { keepsOneOwner } from './missed-aborts.js'
 import { indexesOwnPartitions, isSharedEvenly } from './partition-checkers.js'
@@ -93,7 +93,7 @@ const stepsOfMessages: Steps = {
   'all those timers are received': receivesAllButStuck,
   'entities with a vice stop no other': withstandsSiege,
   'the members of 0.4.0 are replaced': replacesOld,
-  'writes wait for their topics across a mark': waitsAcrossMark,
+  'writes wait for their topics across a mark': waitsAcrossWatermark,
   'their messages are received': receivesAllButStuck,
   'marks cover all receipts': marksAllReceipts,
   'the partitions are shared evenly again': sharesEvenly,

@@ -275,7 +275,7 @@ export class FleetWorld {
     feeds: [],
     refusals: [],
     discards: new Set(),
-    foreignMarks: [],
+    foreignWatermarks: [],
     alarms: [],
     turns: [],
     requests: [],

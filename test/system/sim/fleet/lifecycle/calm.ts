@@ -3,7 +3,7 @@ import { sleep } from '../../../../../src/base/runtime.js'
 import { internalsOf } from '../../../../../src/client/internals.js'
 import { textOf } from '../ledger.js'
 import type { FleetLife } from '../life.js'
-import { isCovered, marksIn } from '../messages/marks.js'
+import { isCovered, watermarksIn } from '../messages/watermarks.js'
 import { stateTopic } from '../names.js'
 import type { FleetWorld } from '../world.js'
 import { discardTimers } from './faults.js'
@@ -139,7 +139,7 @@ function losesTombstone(world: FleetWorld, entity: string): boolean {
     .slice(-2)
   const [first] = timersIn(record)
   if (record === undefined || first === undefined || tombstone?.value !== null) return false
-  if (!isCovered({ record, dueAt: first.dueAt }, marksIn(world, partition).at(-1))) return false
+  if (!isCovered({ record, dueAt: first.dueAt }, watermarksIn(world, partition).at(-1))) return false
   world.lost.add(partition, tombstone.offset)
   const kept = world.cluster.batches(stateTopic, partition).flatMap(({ records }) => records)
   return kept.some(({ offset }) => offset === record.offset)

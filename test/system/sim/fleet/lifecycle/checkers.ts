@@ -2,7 +2,7 @@
 import { leftTimersKeyOf } from '../altered-responses.js'
 import { type Committed, textOf } from '../ledger.js'
 import { type LoggedMessage, loggedMessages, recordsIn } from '../messages/log.js'
-import { isCovered, marksIn, wrongMarks } from '../messages/marks.js'
+import { isCovered, watermarksIn, wrongWatermarks } from '../messages/watermarks.js'
 import type { FleetWorld } from '../world.js'
 import { type LoggedTurn, migratedTo, type TurnRequest } from './history.js'
 import { commitsOf, shapeOf, stateRecords, timersIn, timersKeyOf } from './log.js'
@@ -42,8 +42,8 @@ export function violationsOfLifecycles(world: FleetWorld): readonly string[] {
       ...wronglyRefused(request, states, world),
     ]),
     ...wronglySent(messages, committed, world),
-    ...entities.flatMap((entity) => voidedByMarks(entity, world)),
-    ...wrongMarks(messages, world),
+    ...entities.flatMap((entity) => voidedByWatermarks(entity, world)),
+    ...wrongWatermarks(messages, world),
   ]
 }
 
@@ -139,16 +139,16 @@ function wronglySent(
 }
 
 /** No mark covers a record of timers before the next one is committed. */
-function voidedByMarks(entity: string, world: FleetWorld): readonly string[] {
+function voidedByWatermarks(entity: string, world: FleetWorld): readonly string[] {
   const partition = world.partitionOf(entity)
   const keys = [timersKeyOf(entity), leftTimersKeyOf(entity)]
   const records = recordsIn(world, partition).filter(({ key }) => keys.includes(textOf(key)))
-  return marksIn(world, partition).flatMap((mark) => {
-    const record = records.findLast(({ marker }) => marker < mark.record.offset)
+  return watermarksIn(world, partition).flatMap((watermark) => {
+    const record = records.findLast(({ marker }) => marker < watermark.record.offset)
     const [first] = timersIn(record)
     if (record === undefined || first === undefined) return []
-    if (mark.except.includes(Number(record.offset))) world.counts.note('mark: excepts named timers')
-    if (!isCovered({ record, dueAt: first.dueAt }, mark)) return []
-    return [`the mark at ${mark.record.offset} voids the timers of ${entity} at ${record.offset}`]
+    if (watermark.except.includes(Number(record.offset))) world.counts.note('mark: excepts named timers')
+    if (!isCovered({ record, dueAt: first.dueAt }, watermark)) return []
+    return [`the mark at ${watermark.record.offset} voids the timers of ${entity} at ${record.offset}`]
   })
 }

@@ -7,7 +7,7 @@ import { leftOverAttempts, overcounted } from './attempts.js'
 import { mostReceiving } from './calm.js'
 import { causeOfFeed, causeOfReceive, type Receive } from './history.js'
 import { type LoggedMessage, loggedMessages, recordsIn } from './log.js'
-import { wrongMarks } from './marks.js'
+import { wrongWatermarks } from './watermarks.js'
 
 /** Append times are whole ms. */
 const roundingMs = 2
@@ -43,7 +43,7 @@ export function violationsOfMessages(world: FleetWorld, ledger: Ledger): readonl
     ...messages.flatMap((message) => overcounted(message, calls.get(message.letter.number) ?? [], world, ledger)),
     ...leftOverAttempts(messages, world),
     ...unbounded(messages, calls),
-    ...wrongMarks(messages, world),
+    ...wrongWatermarks(messages, world),
   ]
 }
 

@@ -6,8 +6,8 @@ import { lateMarkers, partitionFaults, together } from '../partition-faults.js'
 import type { FleetWorld } from '../world.js'
 import { discardWhere } from './discards.js'
 import { loggedMessages } from './log.js'
-import { markKey } from './marks.js'
 import { sendAs } from './senders.js'
+import { watermarkKey } from './watermarks.js'
 
 /** Indexes read their partitions again from the start, in small pieces. So they see messages long before their tombstones. */
 const secondReads: Fault = (world) => {
@@ -79,12 +79,15 @@ const discards: Fault = (world) =>
   discardWhere(world, ({ letter }) => letter.kind === 'bad' || world.random() < 0.3) > 0 ? nothing : undefined
 
 /** A copy of a topic has such a mark. If it counted, it would stop all pending messages. */
-const foreignMark: Fault = (world) => {
+const foreignWatermark: Fault = (world) => {
   const partition = loggedMessages(world).findLast(({ deletions }) => deletions.length > 0)?.partition
   if (partition === undefined) return undefined
   const offset = Number(world.cluster.position(stateTopic, partition).endOffset)
-  const mark = { version: 0, topicId: 'f'.repeat(32), offset, dueAt: 2 ** 50, except: [] }
-  world.history.foreignMarks.push({ partition, offset: world.append(partition, markKey, JSON.stringify(mark)) })
+  const watermark = { version: 0, topicId: 'f'.repeat(32), offset, dueAt: 2 ** 50, except: [] }
+  world.history.foreignWatermarks.push({
+    partition,
+    offset: world.append(partition, watermarkKey, JSON.stringify(watermark)),
+  })
   world.tell(`partition ${partition} gets the mark of another topic`)
   return nothing
 }
@@ -96,7 +99,7 @@ export const messageFaults: typeof partitionFaults = [
   { name: 'leader restless', weight: 40, begin: restlessLeader, leases: 0.5 },
   { name: 'all members down', weight: 8, begin: allDown },
   { name: 'messages discarded', weight: 16, begin: discards },
-  { name: 'mark of another topic', weight: 10, begin: foreignMark },
+  { name: 'mark of another topic', weight: 10, begin: foreignWatermark },
   // Only these put messages in doubt, or behind an open transaction.
   ...partitionFaults.filter(({ name }) => /in doubt|markers late/.test(name)),
 ]

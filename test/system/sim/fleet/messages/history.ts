@@ -50,7 +50,7 @@ export interface MessageHistory {
   /** The keys of the messages whose discard was requested. */
   readonly discards: Set<string>
   /** Where marks lie that name another topic. */
-  readonly foreignMarks: { readonly partition: number; readonly offset: bigint }[]
+  readonly foreignWatermarks: { readonly partition: number; readonly offset: bigint }[]
 }
 
 export const causeOfReceive = (number: number): string => `receive ${number}`

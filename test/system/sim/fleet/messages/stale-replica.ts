@@ -7,8 +7,8 @@ import type { FleetWorld } from '../world.js'
 import { sendAsFirst } from './calm.js'
 import { requestDiscard } from './discards.js'
 import { type LoggedMessage, loggedMessages } from './log.js'
-import { isCovered, marksIn, unmarkedReceipts } from './marks.js'
 import type { ChosenLetter } from './senders.js'
+import { isCovered, unmarkedReceipts, watermarksIn } from './watermarks.js'
 
 /** A member of 0.4.0 knows no mark, so it would receive the messages again. */
 export async function replacesOld(world: FleetWorld): Promise<boolean> {
@@ -22,12 +22,12 @@ export async function replacesOld(world: FleetWorld): Promise<boolean> {
  * Until the next mark, one idle entity after the other has a receipt whose write waits for its topic, and a message behind
  * it. The seeds include all with a synchronous `receive`.
  */
-export async function waitsAcrossMark(world: FleetWorld): Promise<boolean> {
+export async function waitsAcrossWatermark(world: FleetWorld): Promise<boolean> {
   const { setting, clock, cluster, history, counts, logs } = world
   if (setting.isSynchronous !== true && setting.seed % 12 !== 2) return true
   logs.gather()
-  const before = marksIn(world, 0).length
-  while (marksIn(world, 0).length === before) {
+  const before = watermarksIn(world, 0).length
+  while (watermarksIn(world, 0).length === before) {
     const number = history.letters.length
     const letter = {
       entity: world.nameIn(0, world.entities.length + number),
@@ -42,7 +42,7 @@ export async function waitsAcrossMark(world: FleetWorld): Promise<boolean> {
     cluster.createTopic(lateTopic)
     logs.gather()
   }
-  if (marksIn(world, 0)[before]?.except.length !== 0) counts.note('mark: beside a waiting write')
+  if (watermarksIn(world, 0)[before]?.except.length !== 0) counts.note('mark: beside a waiting write')
   return true
 }
 
@@ -60,8 +60,8 @@ export async function sendsLateTimer(world: FleetWorld): Promise<boolean> {
 export async function bringsMessagesBack(world: FleetWorld): Promise<boolean> {
   const messages = loggedMessages(world)
   for (let partition = 0; partition < world.setting.statePartitions; partition++) {
-    const mark = marksIn(world, partition).at(-1)
-    const covered = messages.filter((message) => message.partition === partition && isCovered(message, mark))
+    const watermark = watermarksIn(world, partition).at(-1)
+    const covered = messages.filter((message) => message.partition === partition && isCovered(message, watermark))
     for (const { record } of covered.flatMap(({ deletions }) => deletions)) world.lost.add(partition, record.offset)
   }
   world.tell('a replica returns without the tombstones of messages')

@@ -29,8 +29,11 @@ describe.each(kinds())('$name', ({ kind }) => {
         expect(fleet.health().problem).toMatch(/^Stopped messages: 1\./)
         await client.close()
         const records = await committedRecords(cluster().bootstrap, `__coordination_fleet-${name}`)
-        const mark = JSON.parse(String(records.findLast(({ key }) => String(key) === '/received')?.value))
-        expect(mark).toMatchObject({ offset: expect.toSatisfy((offset) => offset > Number(sent?.offset)), except: [] })
+        const watermark = JSON.parse(String(records.findLast(({ key }) => String(key) === '/received')?.value))
+        expect(watermark).toMatchObject({
+          offset: expect.toSatisfy((offset) => offset > Number(sent?.offset)),
+          except: [],
+        })
       }
       expect(received).toEqual([0, 1])
       const { stopped } = await new Fleet({ client: operator, name }).messages('acme')

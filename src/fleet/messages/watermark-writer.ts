@@ -1,42 +1,42 @@
 /** Writes the marks of one partition during one term. */
 import { shortestRetentionMs } from '../../base/retention.js'
 import type { Runtime } from '../../base/runtime.js'
-import { encodeMark, type Mark, markKey, markKeyBytes } from '../../format/fleet/mark.js'
+import { encodeWatermark, type Watermark, watermarkKey, watermarkKeyBytes } from '../../format/fleet/watermark.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
-import { type Inbox, unmarked } from '../durable/store/inbox.js'
-import { isBeyond, type MarkBounds, nextMark } from './mark-rules.js'
+import { type Inbox, noWatermark } from '../durable/store/inbox.js'
 import { isOwnerOf, type PartitionTerm, writeIfWritable } from './partition-write.js'
+import { isBeyond, nextWatermark, type WatermarkBounds } from './watermark-rules.js'
 
-export interface MarkWriterOptions extends PartitionTerm {
+export interface WatermarkWriterOptions extends PartitionTerm {
   readonly runtime: Runtime
   readonly diagnostics: Pick<Diagnostics, 'warn'>
   readonly inbox: Inbox
 }
 
-export const markEveryMs = 10_000
+export const watermarkEveryMs = 10_000
 /** A write that fails may delay the member's other writes, so it is tried less and less often. */
 const longestPauseMs = 300_000
 const longestUncoveredMs = shortestRetentionMs / 4
 
 /** `health` reports a delay sooner than the log does. */
-const lapseMs = 6 * markEveryMs
+const lapseMs = 6 * watermarkEveryMs
 
 export function lapseText(topic: string, partitions: readonly number[]): string {
   return `The deduplication watermark of ${topic} lags in the partitions ${partitions.join(', ')}, so a stale replica could make recent messages run twice. That is usual while over 500 older messages wait there; see docs/reference/messages.md#messages-that-come-back`
 }
 
-export class MarkWriter {
-  readonly #options: MarkWriterOptions
+export class WatermarkWriter {
+  readonly #options: WatermarkWriterOptions
   /** The index may lack this mark yet. */
-  #written = unmarked
+  #written = noWatermark
   #writing: Promise<void> | undefined
   #failure: { readonly error: unknown; readonly pauseMs: number; readonly at: number } | undefined
   /** Deletions that the mark has not reached, and since when, in monotonic ms. */
-  #uncovered: (MarkBounds & { readonly since: number; isReported?: true }) | undefined
+  #uncovered: (WatermarkBounds & { readonly since: number; isReported?: true }) | undefined
   /** The end of the partition when it last needed no mark. Only a further record can change that. */
   #idleAt: number | undefined
 
-  constructor(options: MarkWriterOptions) {
+  constructor(options: WatermarkWriterOptions) {
     this.#options = options
   }
 
@@ -46,7 +46,7 @@ export class MarkWriter {
     return this.#options.runtime.monotonicNow() - uncovered.since >= lapseMs
   }
 
-  /** Call it every `markEveryMs`. */
+  /** Call it every `watermarkEveryMs`. */
   tick(): void {
     const now = this.#options.runtime.monotonicNow()
     this.#watchDelay(now)
@@ -64,37 +64,37 @@ export class MarkWriter {
     return this.#writing
   }
 
-  get #stored(): Mark | undefined {
-    const { marked } = this.#options.inbox
-    return (marked.offset < this.#written.offset ? this.#written : marked).mark
+  get #stored(): Watermark | undefined {
+    const { storedWatermark } = this.#options.inbox
+    return (storedWatermark.offset < this.#written.offset ? this.#written : storedWatermark).watermark
   }
 
   #write(): void {
     const { runtime } = this.#options
-    const mark = isOwnerOf(this.#options) ? this.#next() : undefined
-    if (mark === undefined) return
-    this.#writing = writeIfWritable(this.#options, [{ key: markKey, value: encodeMark(mark) }]).then(
+    const watermark = isOwnerOf(this.#options) ? this.#next() : undefined
+    if (watermark === undefined) return
+    this.#writing = writeIfWritable(this.#options, [{ key: watermarkKey, value: encodeWatermark(watermark) }]).then(
       ([position]) => {
-        if (position !== undefined) this.#written = { mark, offset: Number(position.offset) }
+        if (position !== undefined) this.#written = { watermark, offset: Number(position.offset) }
         this.#writing = undefined
         this.#failure = undefined
       },
       (error: unknown) => {
         this.#writing = undefined
-        const pauseMs = Math.min(2 * (this.#failure?.pauseMs ?? markEveryMs / 4), longestPauseMs)
+        const pauseMs = Math.min(2 * (this.#failure?.pauseMs ?? watermarkEveryMs / 4), longestPauseMs)
         this.#failure = { error, pauseMs, at: runtime.monotonicNow() }
       },
     )
   }
 
-  #next(): Mark | undefined {
+  #next(): Watermark | undefined {
     const { membership, store, partition, inbox } = this.#options
     const index = store.reachableIndexOf(partition)
     if (store.topicId === undefined || index === undefined) return undefined
     // The index may be incomplete, or lack a newer mark, which the next one must not fall behind.
-    if (!index.isCurrent(markKeyBytes)) return void index.catchUp()
+    if (!index.isCurrent(watermarkKeyBytes)) return void index.catchUp()
     if (this.#idleAt === index.settledBelow) return undefined
-    const mark = nextMark({
+    const watermark = nextWatermark({
       topicId: store.topicId,
       stored: this.#stored,
       settledBelow: index.settledBelow,
@@ -103,8 +103,8 @@ export class MarkWriter {
       walk: (visit) => inbox.walk(visit),
       isPending: (ref) => inbox.isUndeleted(ref),
     })
-    if (mark === undefined && inbox.deleted.dueAt < membership.brokerNow()) this.#idleAt = index.settledBelow
-    return mark
+    if (watermark === undefined && inbox.deleted.dueAt < membership.brokerNow()) this.#idleAt = index.settledBelow
+    return watermark
   }
 
   #watchDelay(now: number): void {

@@ -4,19 +4,19 @@
  * A mark is made from the messages that are still pending, and from no clock's promise. So it stays true for ever,
  * whoever writes it and however late.
  */
-import { covers, type Mark, maxExceptions } from '../../format/fleet/mark.js'
+import { covers, maxExceptions, type Watermark } from '../../format/fleet/watermark.js'
 import { type MessageRef, type RefVisitor, rankOf } from '../durable/store/message-queue.js'
 
-export type MarkBounds = Pick<Mark, 'offset' | 'dueAt'>
+export type WatermarkBounds = Pick<Watermark, 'offset' | 'dueAt'>
 
-export interface MarkFacts {
+export interface WatermarkFacts {
   readonly topicId: string
-  readonly stored: Mark | undefined
+  readonly stored: Watermark | undefined
   /** The index has all committed records below this offset, and no transaction is open below it. */
   readonly settledBelow: number
   readonly brokerNow: number
   /** The greatest offset and due time that a deleted message may have had. */
-  readonly deleted: MarkBounds
+  readonly deleted: WatermarkBounds
   /** Walks over all messages that may be pending, wherever they wait. */
   walk(visit: RefVisitor): void
   isPending(ref: MessageRef): boolean
@@ -27,7 +27,7 @@ const clockSlackMs = 5_000
 const exceptionsPerKind = maxExceptions / 2
 
 /** Undefined if the next mark would cover no further deletion, or has to wait. */
-export function nextMark(facts: MarkFacts): Mark | undefined {
+export function nextWatermark(facts: WatermarkFacts): Watermark | undefined {
   const { topicId, stored, settledBelow, brokerNow, deleted, walk, isPending } = facts
   const before = stored ?? { offset: 0, dueAt: 0, except: [] }
   if (isBeyond(before, deleted) && before.except.length === 0) return undefined
@@ -51,8 +51,8 @@ export function nextMark(facts: MarkFacts): Mark | undefined {
   return coversMore ? { topicId, offset, dueAt, except: [...except].sort((a, b) => a - b) } : undefined
 }
 
-export function isBeyond(mark: MarkBounds | undefined, { offset, dueAt }: MarkBounds): boolean {
-  return (mark?.offset ?? 0) > offset && (mark?.dueAt ?? 0) > dueAt
+export function isBeyond(watermark: WatermarkBounds | undefined, { offset, dueAt }: WatermarkBounds): boolean {
+  return (watermark?.offset ?? 0) > offset && (watermark?.dueAt ?? 0) > dueAt
 }
 
 /** Collects the messages of one kind whose rank is below `limit`, and lowers the limit until they are few enough. */

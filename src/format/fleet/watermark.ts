@@ -8,7 +8,7 @@ import { formatVersion } from '../version.js'
 import { documentIn, integerIn, isWithin, textIn } from './document.js'
 
 /** Each message below `offset` that was due before `dueAt` is received or discarded, unless `except` has its offset. */
-export interface Mark {
+export interface Watermark {
   /** In 32 hex digits. A copy of the topic has other offsets, so the mark says nothing there. */
   readonly topicId: string
   readonly offset: number
@@ -17,20 +17,28 @@ export interface Mark {
   readonly except: readonly number[]
 }
 
-export const markKey = '/received'
-export const markKeyBytes: Uint8Array = utf8(markKey)
+export const watermarkKey = '/received'
+export const watermarkKeyBytes: Uint8Array = utf8(watermarkKey)
 export const maxExceptions = 1_000
 
-export function covers(mark: Mark | undefined, { offset, dueAt }: Pick<Mark, 'offset' | 'dueAt'>): boolean {
-  return mark !== undefined && offset < mark.offset && dueAt < mark.dueAt && !mark.except.includes(offset)
+export function covers(
+  watermark: Watermark | undefined,
+  { offset, dueAt }: Pick<Watermark, 'offset' | 'dueAt'>,
+): boolean {
+  return (
+    watermark !== undefined &&
+    offset < watermark.offset &&
+    dueAt < watermark.dueAt &&
+    !watermark.except.includes(offset)
+  )
 }
 
-export function encodeMark({ topicId, offset, dueAt, except }: Mark): string {
+export function encodeWatermark({ topicId, offset, dueAt, except }: Watermark): string {
   return JSON.stringify({ version: formatVersion, topicId, offset, dueAt, except })
 }
 
 /** @throws `FORMAT` */
-export function decodeMark(bytes: Uint8Array): Mark {
+export function decodeWatermark(bytes: Uint8Array): Watermark {
   const document = documentIn('mark', bytes)
   const { except } = document.fields
   const topicId = textIn(document, 'topicId')
@@ -43,13 +51,15 @@ export function decodeMark(bytes: Uint8Array): Mark {
 }
 
 /** The mark of a record, if it counts in this topic. A doubtful one does not, because it might stop a good message. */
-export function markIn(
+export function watermarkIn(
   { value, offset }: { readonly value: Uint8Array | null; readonly offset: bigint },
   topicId: string | undefined,
-): Mark | undefined {
+): Watermark | undefined {
   try {
-    const mark = value === null ? undefined : decodeMark(value)
-    return mark !== undefined && mark.topicId === topicId && mark.offset <= offset ? mark : undefined
+    const watermark = value === null ? undefined : decodeWatermark(value)
+    return watermark !== undefined && watermark.topicId === topicId && watermark.offset <= offset
+      ? watermark
+      : undefined
   } catch {
     return undefined
   }

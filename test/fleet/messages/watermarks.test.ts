@@ -5,11 +5,17 @@ import { deferred } from '../../../src/base/deferred.js'
 import { internalsOf } from '../../../src/client/internals.js'
 import { MessageQueue } from '../../../src/fleet/durable/store/message-queue.js'
 import { Fleet } from '../../../src/fleet/index.js'
-import { nextMark } from '../../../src/fleet/messages/mark-rules.js'
+import { nextWatermark } from '../../../src/fleet/messages/watermark-rules.js'
 import { discardOutcome, requestDiscard } from '../../../src/fleet/operate/discard.js'
-import { covers, decodeMark, type Mark, markKey, maxExceptions } from '../../../src/format/fleet/mark.js'
 import { encodeMessageValue } from '../../../src/format/fleet/message.js'
 import { parseEntityName, parseFleetName } from '../../../src/format/fleet/names.js'
+import {
+  covers,
+  decodeWatermark,
+  maxExceptions,
+  type Watermark,
+  watermarkKey,
+} from '../../../src/format/fleet/watermark.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import type { StoredBatch } from '../../../src/testing/memory/served.js'
 import { clock, cluster, newClient, useCluster, values, withOrders } from '../../support/memory.js'
@@ -26,9 +32,9 @@ async function send({ fleet }: Pod, entity: string, bodies: readonly unknown[], 
   await clock.settle(leader.resign())
 }
 
-function marks(): readonly Mark[] {
-  const records = cluster.committed(stateTopic).filter(({ key }) => String(key) === markKey)
-  return records.map(({ value }) => decodeMark(value ?? Buffer.alloc(0)))
+function watermarks(): readonly Watermark[] {
+  const records = cluster.committed(stateTopic).filter(({ key }) => String(key) === watermarkKey)
+  return records.map(({ value }) => decodeWatermark(value ?? Buffer.alloc(0)))
 }
 
 /** Leaves the log as a replica has it that has missed all tombstones. */
@@ -39,10 +45,10 @@ function loseTombstones(): void {
   }
 }
 
-const hasMark = ({ request }: ArrivedRequest): boolean =>
+const hasWatermark = ({ request }: ArrivedRequest): boolean =>
   request.api === 'Produce' &&
   request.topics.some(({ partitions }) =>
-    partitions.some(({ batch }) => batch.records.some(({ key }) => String(Buffer.from(key ?? [])) === markKey)),
+    partitions.some(({ batch }) => batch.records.some(({ key }) => String(Buffer.from(key ?? [])) === watermarkKey)),
   )
 
 const invalidRecord = 87
@@ -130,13 +136,13 @@ describe('a message that comes back', () => {
     await send(a, neighbour, ['timer'], 60_000)
     await send(a, neighbour, ['credit'])
     await clock.advance(11_000)
-    expect(marks()).toMatchObject([{ except: { length: 2 } }])
+    expect(watermarks()).toMatchObject([{ except: { length: 2 } }])
     await clock.settle(a.client.close())
     loseTombstones()
     const b = await receiving('b')
     await clock.advance(60_000)
     expect(values()).toEqual([`${neighbour}:credit`, `${name}:bad`, `${name}:behind`, `${neighbour}:timer`])
-    expect([statsOf(b)?.stopped, marks().at(-1)?.except]).toEqual([1, []])
+    expect([statsOf(b)?.stopped, watermarks().at(-1)?.except]).toEqual([1, []])
   })
 })
 
@@ -148,7 +154,7 @@ describe('marks', () => {
     await clock.settle(add(deaf, name, 1))
     await clock.advance(30_000)
     await clock.settle(deaf.client.close())
-    expect(marks()).toEqual([])
+    expect(watermarks()).toEqual([])
     const a = await receiving('a', { receive: unlessBad })
     await send(a, name, ['good', 'bad'])
     await send(a, neighbour, ['timer'], 3_600_000)
@@ -156,7 +162,7 @@ describe('marks', () => {
     await clock.settle(add(a, neighbour, 1))
     await clock.advance(120_000)
     await clock.settle(a.client.close())
-    expect(marks()).toHaveLength(1)
+    expect(watermarks()).toHaveLength(1)
   })
 
   test('wait behind too many exceptions, say so once, and go on afterwards', async () => {
@@ -166,15 +172,18 @@ describe('marks', () => {
     await send(a, name, Array(600).fill('bad'))
     await send(a, neighbour, ['credit'])
     await clock.advance(1_000_000)
-    expect(marks().map(({ except }) => except.length)).toEqual([500])
+    expect(watermarks().map(({ except }) => except.length)).toEqual([500])
     expect(a.warnings.filter((text) => text.includes('has lagged for 15 minutes'))).toHaveLength(1)
     isBroken = false
     await clock.advance(45_000)
-    expect(marks().at(-1)).toMatchObject({ except: [], offset: expect.toSatisfy((offset: number) => offset > 1_200) })
+    expect(watermarks().at(-1)).toMatchObject({
+      except: [],
+      offset: expect.toSatisfy((offset: number) => offset > 1_200),
+    })
   })
 
   test('follow a receipt of which compaction has left nothing, and only once', async () => {
-    const refusal = cluster.rule({ when: hasMark, times: 1_000 }, { do: 'answer', errorCode: invalidRecord })
+    const refusal = cluster.rule({ when: hasWatermark, times: 1_000 }, { do: 'answer', errorCode: invalidRecord })
     const a = await receiving('a', { receive: () => undefined })
     // A client that stays open would poll throughout the six days.
     const leader = await clock.settle(a.client.acquire('sender'))
@@ -191,7 +200,7 @@ describe('marks', () => {
       const next = await receiving(memberId)
       await clock.advance(15_000)
       await clock.settle(next.client.close())
-      expect(marks()).toHaveLength(1)
+      expect(watermarks()).toHaveLength(1)
     }
   })
 
@@ -225,7 +234,7 @@ describe('marks', () => {
     const a = await receiving('a')
     await send(a, name, ['credit'])
     await clock.advance(100)
-    cluster.rule({ when: hasMark, times: 1e6 }, { do: 'drop' })
+    cluster.rule({ when: hasWatermark, times: 1e6 }, { do: 'drop' })
     const waits: number[] = []
     for (const endsAt = clock.monotonicNow() + 200_000; clock.monotonicNow() < endsAt; await clock.advance(5_000)) {
       const calledAt = clock.monotonicNow()
@@ -237,7 +246,7 @@ describe('marks', () => {
   })
 
   test('are written again after a refusal, which delays no move', async () => {
-    const rule = cluster.rule({ when: hasMark, times: 1_000 }, { do: 'answer', errorCode: invalidRecord })
+    const rule = cluster.rule({ when: hasWatermark, times: 1_000 }, { do: 'answer', errorCode: invalidRecord })
     const a = await receiving('a')
     await send(a, name, ['credit'])
     await clock.advance(120_000)
@@ -249,7 +258,7 @@ describe('marks', () => {
     await clock.advance(11_000)
     rule.remove()
     await clock.advance(11_000)
-    expect(marks()).toHaveLength(1)
+    expect(watermarks()).toHaveLength(1)
   })
 })
 
@@ -257,10 +266,10 @@ describe('a message that is pending when a mark is written is still received', (
   useCluster(withOrders)
 
   /** Resolves half a second before the member's second mark, which a receipt of the neighbour makes necessary. */
-  async function beforeMark(receive: Receive, options: PodOptions = {}): Promise<Pod> {
+  async function beforeWatermark(receive: Receive, options: PodOptions = {}): Promise<Pod> {
     const a = await receiving('a', { receive, ...options })
     await send(a, neighbour, ['first'])
-    await clock.advanceUntil(() => marks().length === 1, 11_000)
+    await clock.advanceUntil(() => watermarks().length === 1, 11_000)
     await clock.advance(9_500)
     await send(a, neighbour, ['second'])
     return a
@@ -269,9 +278,9 @@ describe('a message that is pending when a mark is written is still received', (
   const notesOfName = (): readonly string[] =>
     values().flatMap((value) => (value.startsWith(`${name}:`) ? value.slice(name.length + 1) : []))
 
-  async function passMark(): Promise<void> {
-    expect(marks()).toHaveLength(1)
-    await clock.advanceUntil(() => marks().length === 2, 600)
+  async function passWatermark(): Promise<void> {
+    expect(watermarks()).toHaveLength(1)
+    await clock.advanceUntil(() => watermarks().length === 2, 600)
     await clock.advance(10)
     expect(notesOfName()).toEqual([])
   }
@@ -287,7 +296,7 @@ describe('a message that is pending when a mark is written is still received', (
     ['after an async one', toLateAsync],
   ])('if its write waits for a topic %s, and then fails', (_, receive) => {
     async function notesAfterFailure(): Promise<readonly string[]> {
-      await passMark()
+      await passWatermark()
       await clock.advance(60_000)
       cluster.createTopic('late')
       await clock.advance(60_000)
@@ -295,7 +304,7 @@ describe('a message that is pending when a mark is written is still received', (
     }
 
     test.each([0, 20])('with a delay of %d ms, as are those in the same write and behind it', async (afterMs) => {
-      const a = await beforeMark(receive)
+      const a = await beforeWatermark(receive)
       await send(a, name, ['waits', 'beside'], afterMs)
       await clock.advance(100)
       await send(a, name, ['behind'], afterMs)
@@ -303,7 +312,7 @@ describe('a message that is pending when a mark is written is still received', (
     })
 
     test('as a named timer', async () => {
-      const { fleet } = await beforeMark(receive, { fleet: { idleMs: 0 } })
+      const { fleet } = await beforeWatermark(receive, { fleet: { idleMs: 0 } })
       const handle = await clock.settle(fleet.open(name))
       await clock.settle(handle.update((_state, turn) => turn.setTimer('due', 'waits', { afterMs: 200 })))
       await clock.settle(handle.close())
@@ -312,25 +321,25 @@ describe('a message that is pending when a mark is written is still received', (
   })
 
   test('if its body is being fetched', async () => {
-    const a = await beforeMark(note, { cacheBytes: 0 })
+    const a = await beforeWatermark(note, { cacheBytes: 0 })
     await send(a, name, ['fetched'], 200)
     await clock.advance(100)
     const isLoad = ({ request }: ArrivedRequest): boolean => request.api === 'Fetch' && request.maxWaitMs === 0
     cluster.rule({ when: isLoad }, { do: 'delay', ms: 800 })
-    await passMark()
+    await passWatermark()
     await clock.advance(5_000)
     expect(notesOfName()).toEqual(['fetched'])
   })
 
   test('if it is due just after the mark', async () => {
-    await send(await beforeMark(note), name, ['soon'], 2_000)
-    await passMark()
+    await send(await beforeWatermark(note), name, ['soon'], 2_000)
+    await passWatermark()
     await clock.advance(5_000)
     expect(notesOfName()).toEqual(['soon'])
   })
 
   test('if it waits for an earlier timer of an open transaction', async () => {
-    const a = await beforeMark(note)
+    const a = await beforeWatermark(note)
     await send(a, name, ['held'], 300)
     const gate = deferred<void>()
     const committed = (await sender('slow')).transact(async (transaction) => {
@@ -343,7 +352,7 @@ describe('a message that is pending when a mark is written is still received', (
     gate.resolve()
     await clock.settle(committed)
     await clock.advance(5_000)
-    expect([marks().length, notesOfName()]).toEqual([2, ['earlier', 'held']])
+    expect([watermarks().length, notesOfName()]).toEqual([2, ['earlier', 'held']])
   })
 })
 
@@ -369,16 +378,16 @@ describe('while a broker is away', () => {
   test('marks go on if enough replicas are in sync', async () => {
     await afterReceipt(2)
     await clock.advance(10_000)
-    expect(marks()).toHaveLength(1)
+    expect(watermarks()).toHaveLength(1)
   })
 
   test('a mark waits for enough replicas, and holds up no renewal', async () => {
     const a = await afterReceipt(3)
     await clock.advance(60_000)
-    expect([marks(), a.warnings]).toEqual([[], []])
+    expect([watermarks(), a.warnings]).toEqual([[], []])
     cluster.startBroker(3)
     await clock.advance(11_000)
-    expect(marks()).toHaveLength(1)
+    expect(watermarks()).toHaveLength(1)
   })
 
   test('an owner leaves at once without a mark that too few replicas would get', async () => {
@@ -401,7 +410,7 @@ test('for any history, a mark covers all that the last one did, and nothing that
     fc.property(fc.array(step, { maxLength: 8 }), (steps) => {
       const [queue, pending, all] = [new MessageQueue(), new Set<number>(), [] as { offset: number; dueAt: number }[]]
       const deleted = { offset: -1, dueAt: -1 }
-      let [brokerNow, stored]: [number, Mark | undefined] = [1e6, undefined]
+      let [brokerNow, stored]: [number, Watermark | undefined] = [1e6, undefined]
       for (const { sent, longestMs, receivedShare, clockStepMs, unsettled } of steps) {
         for (let index = 0; index < sent; index++) {
           const afterMs = (index * 7_919) % (longestMs + 1)
@@ -416,18 +425,18 @@ test('for any history, a mark covers all that the last one did, and nothing that
           Object.assign(deleted, { offset: Math.max(offset, deleted.offset), dueAt: Math.max(dueAt, deleted.dueAt) })
         }
         const settledBelow = Math.max(0, all.length - unsettled)
-        const mark: Mark | undefined =
-          nextMark({
+        const watermark: Watermark | undefined =
+          nextWatermark({
             ...{ topicId: 'id', stored, settledBelow, brokerNow, deleted },
             walk: (visit) => queue.walk(visit),
             isPending: ({ offset }) => pending.has(offset),
           }) ?? stored
         const isWrong = (one: (typeof all)[number]): boolean =>
-          covers(mark, one) ? pending.has(one.offset) : covers(stored, one)
+          covers(watermark, one) ? pending.has(one.offset) : covers(stored, one)
         expect(all.filter(isWrong)).toEqual([])
-        expect(mark?.except.length ?? 0).toBeLessThanOrEqual(maxExceptions)
-        if (pending.size === 0 && unsettled === 0) expect(all.filter((one) => !covers(mark, one))).toEqual([])
-        stored = mark
+        expect(watermark?.except.length ?? 0).toBeLessThanOrEqual(maxExceptions)
+        if (pending.size === 0 && unsettled === 0) expect(all.filter((one) => !covers(watermark, one))).toEqual([])
+        stored = watermark
       }
     }),
     { numRuns: 60 },
