@@ -58,7 +58,7 @@ const statuses: { readonly [Code in ErrorCode]: Status | ((error: CoordinationEr
 const cancellations = new WeakMap<object, boolean>()
 
 /** If the signal has aborted, notes that it has cancelled a call before that took effect. */
-export function noteNoEffect(signal: AbortSignal | undefined): void {
+export function trackNoEffect(signal: AbortSignal | undefined): void {
   if (signal?.aborted && isTimeout(signal.reason) && !cancellations.has(signal.reason))
     cancellations.set(signal.reason, true)
 }
@@ -66,7 +66,7 @@ export function noteNoEffect(signal: AbortSignal | undefined): void {
 /**
  * If the signal has aborted, notes that it has cancelled a call that may take effect. Several calls may share a signal.
  */
-export function noteUnknownEffect(signal: AbortSignal | null | undefined): void {
+export function trackUnknownEffect(signal: AbortSignal | null | undefined): void {
   if (signal?.aborted && isTimeout(signal.reason)) cancellations.set(signal.reason, false)
 }
 

@@ -70,7 +70,7 @@ export class UserWork {
   }
 
   /** Notes a call that is given up or skipped. It counts even if it settles later, because it can no longer write. */
-  noteCutOff(kind: WorkKind, name: string): void {
+  trackCutOff(kind: WorkKind, name: string): void {
     this.#cutOff?.set(kind, (this.#cutOff.get(kind) ?? new Set<string>()).add(name))
   }
 
@@ -86,7 +86,7 @@ export class UserWork {
     this.#cutOff ??= new Map()
     const cutOff = this.#cutOff
     return () => {
-      for (const call of this.#running.values()) if (!isCalledWithin(call)) this.noteCutOff(call.kind, call.name)
+      for (const call of this.#running.values()) if (!isCalledWithin(call)) this.trackCutOff(call.kind, call.name)
       const parts = [...cutOff].map(([kind, [first, ...more]]) =>
         more.length === 0 ? `${kind} '${first}'` : `${kind} '${first}' and ${more.length} more`,
       )

@@ -34,14 +34,14 @@ async function* iterate<Batch>(
         yield held.pop() as Batch
         watch?.waits()
       }
-      loop.noteHeld(0)
+      loop.trackHeld(0)
     }
     watch?.reachedEnd()
   } catch (error) {
     if (error !== left) throw error
   } finally {
     watch?.closed()
-    loop.noteHeld(0)
+    loop.trackHeld(0)
     loop.end()
   }
 }
@@ -52,7 +52,7 @@ export async function nextBatch(loop: Loop, plan: ReadPlan): Promise<(ReadBatch 
   if (taken === undefined || taken.records.length === 0) return taken && []
   const { topic, partition } = taken.buffer.source
   const messages = taken.records.map((record) => messageOf(record, plan.keepsNullHeaders))
-  loop.noteHeld(messages.length)
+  loop.trackHeld(messages.length)
   const batch = { topic, partition, messages, nextOffset: taken.buffer.position.offset.toString() }
   return [plan.groupId === undefined ? batch : { ...batch, offsets: offsetsOf(plan.groupId, [taken]) }]
 }
@@ -64,6 +64,6 @@ export async function nextCombinedBatch(loop: Loop, plan: ReadPlan): Promise<Com
     const source = { topic: buffer.source.topic, partition: buffer.source.partition }
     return records.map((record) => Object.assign(messageOf(record, plan.keepsNullHeaders), { source }))
   })
-  loop.noteHeld(messages.length)
+  loop.trackHeld(messages.length)
   return [{ messages, offsets: offsetsOf(plan.groupId ?? '', parts) }]
 }

@@ -41,14 +41,14 @@ export class Commits {
     this.#cursors.set(keyOf(cursor.groupId, topic, partition), cursor)
   }
 
-  noteSendWithoutOffsets(): void {
+  trackSendWithoutOffsets(): void {
     this.#hasSentWithoutOffsets = true
   }
 
   /**
    * Notes that a loop delivers a batch. Returns true if the user seems to have forgotten the offsets of earlier ones.
    */
-  noteBatch(): boolean {
+  trackBatch(): boolean {
     if (this.#hasSentWithoutOffsets && this.hasUncommitted) this.#batchesWithoutOffsets++
     this.#hasSentWithoutOffsets = false
     return this.#batchesWithoutOffsets === maxBatchesWithoutOffsets
@@ -68,25 +68,25 @@ export class Commits {
   ): Promise<T> {
     const carried: (readonly [Cursor, bigint])[] = []
     const result = call((options) => {
-      if (options?.offsets === undefined) this.noteSendWithoutOffsets()
+      if (options?.offsets === undefined) this.trackSendWithoutOffsets()
       const offsets = options?.offsets && this.#track(options.offsets, carried)
       return offsets ? { ...options, offsets } : options
     })
     const settle = (failure?: { readonly error: unknown }): void => {
-      this.#inFlight.delete(noted)
+      this.#inFlight.delete(tracked)
       if (failure === undefined && carried.some(([cursor]) => cursor.hasUncommitted)) {
         this.#batchesWithoutOffsets = 0
         this.#onProgress()
       }
-      for (const [cursor, offset] of carried) cursor.noteSettled(offset, failure)
+      for (const [cursor, offset] of carried) cursor.trackSettled(offset, failure)
     }
-    const noted = result.then(
+    const tracked = result.then(
       () => settle(),
       (error: unknown) => settle({ error }),
     )
-    this.#inFlight.add(noted)
+    this.#inFlight.add(tracked)
     // A new promise, so that a failure which the user ignores is still an unhandled rejection.
-    return noted.then(() => result)
+    return tracked.then(() => result)
   }
 
   /** Undefined for malformed offsets, which the send itself then refuses. */

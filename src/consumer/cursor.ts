@@ -54,7 +54,7 @@ export class Cursor {
   }
 
   /** Notes that the buffer's position has moved, and that these records go to the user. */
-  noteTaken(records: readonly TimedRecord[]): void {
+  trackTaken(records: readonly TimedRecord[]): void {
     this.#isCommitDue = true
     const last = records.at(-1)
     if (last !== undefined) this.#owed = last.offset + 1n
@@ -66,7 +66,7 @@ export class Cursor {
     this.#onChange()
   }
 
-  noteSettled(offset: bigint, failure?: { readonly error: unknown }): void {
+  trackSettled(offset: bigint, failure?: { readonly error: unknown }): void {
     if (failure === undefined) {
       if (offset >= (this.#owed ?? 0n)) this.#owed = undefined
       if (this.#owed === undefined || offset === this.#failedSend?.offset) this.#failedSend = undefined

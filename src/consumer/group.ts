@@ -66,7 +66,7 @@ export class Group {
   }
 
   /** Notes that the loop which has reserved the partition found neither an offset nor a position for it. */
-  noteFirstStart(source: Source): void {
+  trackFirstStart(source: Source): void {
     if (this.#reserved.has(nameOf(source))) this.#reserved.set(nameOf(source), { isFirstStart: true })
   }
 
@@ -103,14 +103,14 @@ export class Group {
         offsetsIn(await this.#fetchState(topic, open), topic, open),
       )
       if (offsets === 'consumers') {
-        source.noteStall({ reason: offsets, text: `other consumers are active in the group '${this.id}'; stop them` })
+        source.reportStall({ reason: offsets, text: `other consumers are active in the group '${this.id}'; stop them` })
       } else {
         if (undecided === 'give') return offsets
         decided.push(...offsets.filter(({ errorCode }) => !isUndecidedOffset(errorCode)))
         open = offsets.filter(({ errorCode }) => isUndecidedOffset(errorCode)).map(({ partition }) => partition)
         const [partition] = open
         if (partition === undefined) return decided
-        source.noteStall({
+        source.reportStall({
           reason: 'undecided-offset',
           text: `an open transaction has an offset of the group '${this.id}' for ${nameOf({ topic, partition })}`,
           inquire: () => this.#transactions.name('__consumer_offsets'),

@@ -103,7 +103,7 @@ export class Loop {
   }
 
   /** Notes how many messages the user's handler holds from now on. */
-  noteHeld(count: number): void {
+  trackHeld(count: number): void {
     this.#stopTiming?.()
     this.#stopTiming = timeBatch(this.#owner, this.#plan, count)
   }
@@ -123,7 +123,7 @@ export class Loop {
       const message = `Consumers have joined the group '${group?.id}', and get the same messages as this reader; stop them, or give this reader its own groupId`
       this.end(retriableError(message))
     }
-    const topicChecked = (topic: string, partitions: number | undefined): void => this.#noteTopic(topic, partitions)
+    const topicChecked = (topic: string, partitions: number | undefined): void => this.#trackTopic(topic, partitions)
     this.#atEnd(this.#reading.watch({ group, topics, consumersCame, topicChecked }))
     if (group !== undefined) this.#refresh().catch(() => undefined)
     // Such a topic may still be refused, and the loop must not have committed anything by then.
@@ -189,12 +189,12 @@ export class Loop {
     if (buffer.isReady) this.#ready.add(partition)
     if (buffer.isDone) this.#unfinished.delete(buffer.source)
     if (cursor !== undefined) {
-      if (records.length > 0 && this.#owner.writer?.commits.noteBatch()) {
+      if (records.length > 0 && this.#owner.writer?.commits.trackBatch()) {
         this.#owner.warn(
           `A loop of the group '${cursor.groupId}' sends records without committing its offsets, so a restart repeats them. Pass each batch's offsets: send(records, { offsets })`,
         )
       }
-      if (buffer.position !== position) cursor.noteTaken(records)
+      if (buffer.position !== position) cursor.trackTaken(records)
       this.#changed.add(cursor)
     }
     return { buffer, records }
@@ -263,9 +263,14 @@ export class Loop {
   #chosenOf(topic: string, partition: number, start: Start): Chosen {
     const cluster = this.#owner.services.cluster
     const signal = this.#signal
-    const note = this.#owner.trackStalls(topic)
-    this.#atEnd(() => note(undefined))
-    const source: Source = { topic, partition, signal, noteStall: (cause) => note(signal.aborted ? undefined : cause) }
+    const reportStall = this.#owner.trackStalls(topic)
+    this.#atEnd(() => reportStall(undefined))
+    const source: Source = {
+      topic,
+      partition,
+      signal,
+      reportStall: (cause) => reportStall(signal.aborted ? undefined : cause),
+    }
     // The end includes open transactions. Stopping at the first open one could miss records that a predecessor
     // committed after that transaction began.
     const end = this.#plan.stopsAtEnd ? handled(offsetAt(cluster, source, 'latest')) : undefined
@@ -290,7 +295,7 @@ export class Loop {
       this.#atEnd(group.reserve(source))
       positionsTopic = await writer?.positionsTopic()
       stored = await storedStart(context, source, group, positionsTopic)
-      if (stored === undefined) group.noteFirstStart(source)
+      if (stored === undefined) group.trackFirstStart(source)
     }
     const neverFitted = this.#exceedsShards(stored?.firstPartitions ?? count)
     if (this.#exceedsShards(count)) this.#owner.counted?.(source.topic, count, neverFitted)
@@ -315,14 +320,14 @@ export class Loop {
     const buffer = new FetchBuffer(source, position, await end, fetcher.budget, onReady, services.settings.decoders)
     const partition: OpenPartition = { buffer, mustCommitStart }
     this.onBuffer(buffer)
-    source.noteStall(undefined)
+    source.reportStall(undefined)
     if (group !== undefined) {
       const firstPartitions = Math.min(position.firstPartitions ?? count, count)
       const cursor: Cursor = new Cursor(buffer, group.id, positionsTopic, firstPartitions, () => {
         this.#changed.add(cursor)
         this.#change.notify()
       })
-      cursor.onSend = () => this.noteHeld(0)
+      cursor.onSend = () => this.trackHeld(0)
       partition.cursor = cursor
       this.#cursors.push(cursor)
       writer?.commits.add(cursor)
@@ -337,7 +342,7 @@ export class Loop {
   }
 
   /** Opens partitions that were added. A reading up to the ends keeps to those of its call. */
-  #noteTopic(topic: string, partitions: number | undefined): void {
+  #trackTopic(topic: string, partitions: number | undefined): void {
     if (this.#signal.aborted) return
     const { stopsAtEnd } = this.#plan
     if (partitions === undefined) {

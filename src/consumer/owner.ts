@@ -1,7 +1,7 @@
 /** The owner of a read loop (a client, a leader or a shard) gives it a signal, a log and a way to commit. */
 
 import { WarningLimit } from '../base/warning-limit.js'
-import type { NoteStall } from '../kafka/requests/source.js'
+import type { ReportStall } from '../kafka/requests/source.js'
 import type { GuardedOffsets } from '../producer/records.js'
 import type { Services } from '../services/services.js'
 import type { Commits } from './commits.js'
@@ -25,7 +25,7 @@ export interface ReadOwner {
   /** When it aborts, every loop of the owner throws its reason. */
   readonly signal: AbortSignal
   /** Returns the function to which one partition's reader reports why it waits. */
-  trackStalls(topic: string): NoteStall
+  trackStalls(topic: string): ReportStall
   /** Logs each text once, however many partitions give it. */
   warn(text: string): void
   /**

@@ -1,6 +1,6 @@
 /** Reports a reader that has been stalled for 5 s: in the log, in `health`, and for shards by an event. */
 import type { Runtime, Timer } from '../base/runtime.js'
-import { type NoteStall, type StallCause, stallMs } from '../kafka/requests/source.js'
+import { type ReportStall, type StallCause, stallMs } from '../kafka/requests/source.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
 
 /** Names a reader in the log. */
@@ -36,7 +36,7 @@ export class Stalls {
   }
 
   /** Returns a reader's function for reporting stalls. Call it with undefined at the end, to cancel its timer. */
-  track(shard: string | undefined, topic: string): NoteStall {
+  track(shard: string | undefined, topic: string): ReportStall {
     let current: ReadStall | undefined
     const emit = ({ reason }: StallCause, state: 'began' | 'ended'): void => {
       const { fleet } = this.#subject

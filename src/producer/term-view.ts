@@ -38,8 +38,8 @@ export interface TermStanding {
   endIfExpired(): void
   endInDoubt(why: string, cause?: unknown): void
   fence(): Promise<CoordinationError>
-  noteFailure(error: unknown): void
-  noteLease(offset: bigint, sentAt: Instant): void
+  trackFailure(error: unknown): void
+  trackLease(offset: bigint, sentAt: Instant): void
 }
 
 /** See `roles/term/lease-clock.ts`. */

@@ -199,7 +199,7 @@ export class Transactions {
       const leaseSentAt = transaction.enlistedAt(settings.topic, partition)
       const leaseOffset = transaction.lastOffset(settings.topic, partition)
       if (leaseSentAt !== undefined && leaseOffset !== undefined) {
-        this.#state.noteLease(leaseOffset, leaseSentAt)
+        this.#state.trackLease(leaseOffset, leaseSentAt)
         this.#clock.confirm(leaseSentAt, startedAt)
         const durationMs = runtime.monotonicNow() - startedAt
         const { remainingMs } = this.#clock
@@ -265,7 +265,7 @@ export class Transactions {
   async #abort(transaction: Transaction, error: unknown): Promise<unknown> {
     const state = this.#state
     if (error instanceof TransactionFailure) {
-      state.noteFailure(error)
+      state.trackFailure(error)
       if (error.reason.kind === 'fenced') return await state.fence()
       if (error.reason.kind === 'commit-unknown') {
         const { role } = this.#won

@@ -81,13 +81,13 @@ export class RequestFailures {
   }
 
   /** A Fetch does not count, because a healthy broker may hold it. */
-  noteSent(api: string, to: Node | 'seed'): void {
+  trackSent(api: string, to: Node | 'seed'): void {
     if (to !== 'seed' && this.#unreached === undefined) this.#unreached = to
     if (api !== 'Fetch') this.#waitingSince ??= this.#runtime.monotonicNow()
   }
 
   /** A request got no answer. */
-  note(to: Node | 'seed', error: Error): void {
+  trackFailure(to: Node | 'seed', error: Error): void {
     const now = this.#runtime.monotonicNow()
     this.#last = { error, at: now }
     this.#failingSince ??= now
@@ -108,7 +108,7 @@ export class RequestFailures {
   }
 
   /** Responses that are too slow for the lease can end each term without a single timeout. */
-  noteSlow(responseMs: number): void {
+  trackSlow(responseMs: number): void {
     if (responsesInLease * responseMs > this.#pace.settings.policy.leaseMs) this.#alertSlow(responseMs)
   }
 
@@ -123,7 +123,7 @@ export class RequestFailures {
    * A broker answered. An answer to the address in the user's list clears no broker's failure: the addresses that
    * brokers advertise may still be wrong.
    */
-  noteResponse(from: Node | 'seed'): void {
+  trackResponse(from: Node | 'seed'): void {
     this.#hasSeedResponded = from === 'seed' && this.#failing.size > 0
     if (this.#hasSeedResponded) return
     this.#failing.clear()

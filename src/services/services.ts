@@ -91,7 +91,7 @@ const shortestRoleMemoryMs = 60_000
 export function openServices(given: Settings, opened: ClusterConnection, diagnostics: Diagnostics): ClientServices {
   const closing = new AbortController()
   const runtime = closableRuntime(given.runtime, closing.signal)
-  const responseTimes: ResponseTimes = new ResponseTimes(runtime, (ms) => failures.noteSlow(ms))
+  const responseTimes: ResponseTimes = new ResponseTimes(runtime, (ms) => failures.trackSlow(ms))
   const settings = withGrowingTimeout(given, () => responseTimes.responseMs)
   const { topic } = settings
   const failures = new RequestFailures(runtime, diagnostics, { responseTimes, settings })
@@ -104,12 +104,12 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
   const observer: RequestObserver = {
     inPlaceOfSeed: () => removedBrokers.responding,
     sent: (to, channel, api) => {
-      failures.noteSent(api, to)
-      if (to !== 'seed') removedBrokers.noteRequest(to, channel)
+      failures.trackSent(api, to)
+      if (to !== 'seed') removedBrokers.trackRequest(to, channel)
     },
     responded: (by, clusterId) => {
-      failures.noteResponse(by)
-      if (by !== 'seed') removedBrokers.noteResponse(by)
+      failures.trackResponse(by)
+      if (by !== 'seed') removedBrokers.trackResponse(by)
       if (clusterId === null || clusterIds.size > 1 || clusterIds.add(clusterId).size < 2) return
       const message = `This client has reached two Kafka clusters, with the ids ${[...clusterIds].join(' and ')}. If the first was replaced, as when a dev broker restarts, restart this process. If both are running, a role can have a leader in each: run \`mandate doctor\`, and correct the list of brokers or advertised.listeners`
       diagnostics.alert({}, message)
@@ -117,7 +117,7 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
     silent: (broker, failure, channel) => {
       // A limit on connections can turn a probe away, and would then also stop the lookups of what is forgotten.
       if (broker !== 'seed' && channel === 'probe' && removedBrokers.hasJustResponded(broker)) return
-      failures.note(broker, failure)
+      failures.trackFailure(broker, failure)
       // Otherwise each role and partition would spend a request timeout of its own on finding out that the broker is
       // dead.
       if (broker !== 'seed') forget(broker)
@@ -158,7 +158,7 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
       warn,
       alert: (message) => diagnostics.alert({ topic }, message),
       checked: ({ partitions }) => {
-        for (const { broker, message } of replicas.note(partitions, facts.deleteRetentionMs, runtime.monotonicNow()))
+        for (const { broker, message } of replicas.track(partitions, facts.deleteRetentionMs, runtime.monotonicNow()))
           diagnostics.alert({ topic, broker }, message)
       },
     })

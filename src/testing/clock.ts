@@ -109,16 +109,16 @@ export class ManualClock implements Runtime {
     checkSettleOptions(options)
     const { withinMs = longestSettleMs } = options
     let isSettled = false
-    const noted = task.finally(() => {
+    const tracked = task.finally(() => {
       isSettled = true
     })
-    noted.catch(() => {})
+    tracked.catch(() => {})
     await this.#advanceUntil(
       () => isSettled,
       withinMs,
       `The task has not settled within ${withinMs} ms of this clock; if it waits for a file, a socket or a real timer, mock that or await it first`,
     )
-    return await noted
+    return await tracked
   }
 
   /** @internal Moves the clock from one timer to the next until `isDone` answers true. Rejects after `withinMs`. */

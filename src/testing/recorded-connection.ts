@@ -46,7 +46,7 @@ export class RecordedConnection extends TopicMakingConnection {
   ): Promise<ApiResponse<A>> {
     const asked: ApiRequest<ApiName> = request
     const response = await super.request<A>(node, channel, request, options)
-    if (asked.api === 'Produce') this.#noteRecords(asked, response as ApiResponse<'Produce'>)
+    if (asked.api === 'Produce') this.#trackRecords(asked, response as ApiResponse<'Produce'>)
     else if (asked.api === 'TxnOffsetCommit') {
       this.#offsets.push({ consumerGroupId: asked.groupId, topics: asked.topics })
     } else if (asked.api === 'EndTxn') {
@@ -61,7 +61,7 @@ export class RecordedConnection extends TopicMakingConnection {
     return response
   }
 
-  #noteRecords({ topics }: ApiRequest<'Produce'>, response: ApiResponse<'Produce'>): void {
+  #trackRecords({ topics }: ApiRequest<'Produce'>, response: ApiResponse<'Produce'>): void {
     for (const { topic, partitions } of topics) {
       const responded = response.topics.find((one) => one.topic === topic)?.partitions ?? []
       for (const { partition, batch } of partitions) {

@@ -34,7 +34,7 @@ export class ScratchTopic {
   async open(deadline: Deadline): Promise<void> {
     if (this.#isLent) return await this.#checkUnused(deadline)
     const spec = { topic: this.name, create: true, partitions: 1, partitionsAreFixed: false }
-    const cluster = { ...this.#cluster, connection: this.#notingCreation() }
+    const cluster = { ...this.#cluster, connection: this.#trackingCreation() }
     await ensureTopic(cluster, { ...spec, replicationFactor: undefined }, deadline)
     if (this.#made === 'no')
       throw new OperatingFailure(`topic '${this.name}' existed before, and is left alone; run this again`)
@@ -70,7 +70,7 @@ export class ScratchTopic {
   }
 
   /** `ensureTopic` takes a topic that exists for its own. Only the answers to CreateTopics show who made it. */
-  #notingCreation(): ClusterConnection {
+  #trackingCreation(): ClusterConnection {
     const { connection } = this.#cluster
     return {
       reset: (node, channel) => connection.reset(node, channel),
@@ -79,7 +79,7 @@ export class ScratchTopic {
       request: async (node, channel, request, options) => {
         const response = connection.request(node, channel, request, options)
         if (request.api === 'CreateTopics') {
-          await this.#noteCreation(
+          await this.#trackCreation(
             request as ApiRequest<'CreateTopics'>,
             response as Promise<ApiResponse<'CreateTopics'>>,
           )
@@ -89,7 +89,7 @@ export class ScratchTopic {
     }
   }
 
-  async #noteCreation(
+  async #trackCreation(
     request: ApiRequest<'CreateTopics'>,
     response: Promise<ApiResponse<'CreateTopics'>>,
   ): Promise<void> {

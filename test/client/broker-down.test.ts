@@ -85,8 +85,8 @@ describe('the warning about requests without an answer', () => {
     const failures = new RequestFailures(clock, diagnosticsTo(warningsTo(warnings)), pace)
     for (const [who, outcome] of steps.split(', ').map((step) => step.split(' '))) {
       const broker = who === 'seed' ? who : { id: Number(who), host: 'k', port: Number(who) }
-      if (outcome === 'fails') failures.note(broker, new Error('refused'))
-      else if (outcome === 'answers') failures.noteResponse(broker)
+      if (outcome === 'fails') failures.trackFailure(broker, new Error('refused'))
+      else if (outcome === 'answers') failures.trackResponse(broker)
       else await clock.advance(5_000)
     }
     expect(warnings.map((text) => text.split(' answered for 5 s: refused')[0])).toEqual(subjects)

@@ -45,7 +45,7 @@ function batch(from: number, to = from, fields: Partial<EncodedBatch> = {}): Enc
 
 function holding(batches: readonly EncodedBatch[], end?: bigint) {
   const [budget, stop] = [new ReadBudget(), new AbortController()]
-  const source = { topic: 'in', partition: 2, signal: stop.signal, noteStall: () => undefined }
+  const source = { topic: 'in', partition: 2, signal: stop.signal, reportStall: () => undefined }
   const buffer = new FetchBuffer(source, at(0n), end, budget, () => undefined, decoders)
   const log = { partition: 2, errorCode: 0, highWatermark: 999n, lastStableOffset: 999n, logStartOffset: 0n }
   const add = (more: readonly EncodedBatch[]) =>
@@ -176,11 +176,11 @@ describe('the end of a table', () => {
 
   test('moves behind the furthest hole once it is reached, as often as allowed', () => {
     const chase = new HoleChase(1)
-    for (const stable of [20n, 15n]) chase.noteHole(stable)
+    for (const stable of [20n, 15n]) chase.trackHole(stable)
     expect([chase.endAt(9n, 10n), chase.endAt(10n, 10n)]).toEqual([10n, 20n])
-    chase.noteHole(30n)
+    chase.trackHole(30n)
     expect([chase.endAt(30n, 20n), chase.isOvertaken, chase.hasLateHole]).toEqual([30n, false, true])
-    chase.noteHole(40n)
+    chase.trackHole(40n)
     expect([chase.endAt(32n, 30n), chase.isOvertaken]).toEqual([32n, true])
   })
 })
@@ -253,7 +253,7 @@ test.each<[string, [offset: bigint, error?: string][], string | undefined, boole
 ])('a cursor knows whether to throw, to wait or to commit when %s', async (_, sends, ...expected) => {
   const { buffer, budget } = holding([batch(0, 2), batch(3, 3, { control: 'commit' })])
   const cursor = new Cursor(buffer, 'billing', undefined, 1, () => undefined)
-  cursor.noteTaken(await buffer.take(budget.room(10)))
-  for (const [offset, error] of sends) cursor.noteSettled(offset, error === undefined ? undefined : { error })
+  cursor.trackTaken(await buffer.take(budget.room(10)))
+  for (const [offset, error] of sends) cursor.trackSettled(offset, error === undefined ? undefined : { error })
   expect([cursor.failedSend?.error, cursor.hasUncommitted, cursor.isCommitDue]).toEqual(expected)
 })

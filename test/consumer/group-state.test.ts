@@ -15,7 +15,7 @@ const source = (fields: Partial<Source> = {}): Source => ({
   topic: 'in',
   partition: 0,
   signal: new AbortController().signal,
-  noteStall: () => undefined,
+  reportStall: () => undefined,
   ...fields,
 })
 const commit = (offset: bigint) => ask({ api: 'OffsetCommit', generationId: -1, memberId: '', ...offsetsAt(offset) })
@@ -123,7 +123,7 @@ describe('an offset', () => {
       { errorCode: 0 },
     ])
     const stalls: (StallCause | undefined)[] = []
-    const offsets = group.offsetsOf(source({ noteStall: (cause) => stalls.push(cause) }), [1, 0], 'wait')
+    const offsets = group.offsetsOf(source({ reportStall: (cause) => stalls.push(cause) }), [1, 0], 'wait')
     await clock.advance(5_000)
     await end(true)
     expect(await clock.settle(offsets)).toMatchObject([{ offset: -1n }, { offset: 3n }])
@@ -159,7 +159,7 @@ test('a partition has one loop at a time, and a loop that has ended cannot take 
   const message = expect.stringMatching(/in-0.*'billing'.*its own groupId/)
   expect(() => group.reserve(source())).toThrow(expect.objectContaining({ code: 'CONFIG', option: 'groupId', message }))
   free()
-  group.noteFirstStart(source())
+  group.trackFirstStart(source())
   group.reserve(source())
   expect(group.isFirstStart(source())).toBe(false)
 })

@@ -212,7 +212,7 @@ test("a lookup gives the start of a group's shards, the time of their last commi
     ...group,
     topic: 'in',
     signal: new AbortController().signal,
-    noteStall: () => undefined,
+    reportStall: () => undefined,
   })
   const of = (partition: number) =>
     clock.settle(

@@ -75,8 +75,8 @@ export class ConsoleObserver {
     this.#openPages += 1
     const isOld = this.#runtime.monotonicNow() - this.#listedAt > silenceMs
     if (isOld && this.#cluster.state === 'reachable') {
-      this.#noteCluster({ state: 'starting', heardAt: this.#cluster.heardAt })
-      this.#registry.noteSilence()
+      this.#trackCluster({ state: 'starting', heardAt: this.#cluster.heardAt })
+      this.#registry.trackSilence()
     }
     this.#pageOpened.notify()
     return () => {
@@ -104,7 +104,7 @@ export class ConsoleObserver {
       } catch (error) {
         if (this.#signal.aborted || isCoordinationError(error, 'CLOSED')) return
         this.#watchProblem = thrownMessage(error)
-        this.#noteAway(this.#watchProblem)
+        this.#trackAway(this.#watchProblem)
         await this.#pause(watchAgainMs)
       }
     }
@@ -123,27 +123,27 @@ export class ConsoleObserver {
 
   async #list(): Promise<void> {
     const askedAt = this.#runtime.monotonicNow()
-    const silence = this.#runtime.setTimer(silenceMs, () => this.#noteAway(`no answer for ${silenceMs / 1_000} s`))
+    const silence = this.#runtime.setTimer(silenceMs, () => this.#trackAway(`no answer for ${silenceMs / 1_000} s`))
     try {
       const statuses = await this.#client.roles({ signal: this.#signal, timeoutMs: longestListMs })
       this.#registry.putListed(statuses, askedAt)
       this.#listedAt = this.#runtime.monotonicNow()
-      if (this.#watchProblem === undefined) this.#noteCluster({ state: 'reachable', heardAt: this.#runtime.wallNow() })
+      if (this.#watchProblem === undefined) this.#trackCluster({ state: 'reachable', heardAt: this.#runtime.wallNow() })
       silence.cancel()
       await this.#fleets.refresh(this.#registry.statuses(), { signal: this.#signal, timeoutMs: silenceMs })
     } catch (error) {
-      if (!this.#signal.aborted) this.#noteAway(thrownMessage(error))
+      if (!this.#signal.aborted) this.#trackAway(thrownMessage(error))
     } finally {
       silence.cancel()
     }
   }
 
-  #noteAway(problem: string): void {
-    this.#registry.noteSilence()
-    this.#noteCluster({ state: 'away', heardAt: this.#cluster.heardAt, problem: inShellWords(problem) })
+  #trackAway(problem: string): void {
+    this.#registry.trackSilence()
+    this.#trackCluster({ state: 'away', heardAt: this.#cluster.heardAt, problem: inShellWords(problem) })
   }
 
-  #noteCluster(cluster: ClusterView): void {
+  #trackCluster(cluster: ClusterView): void {
     this.#cluster = cluster
     this.#clusterChanged()
   }

@@ -100,7 +100,7 @@ export class RoleRegistry {
   }
 
   /** The cluster does not answer: marks the roles that may have changed hands since their last status. */
-  noteSilence(): void {
+  trackSilence(): void {
     const now = this.#runtime.monotonicNow()
     for (const [role, entry] of this.#entries) {
       if (entry.view.isOutdated || now - entry.view.putAt < leaseLeftMs(entry.view.status)) continue

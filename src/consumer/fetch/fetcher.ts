@@ -63,15 +63,15 @@ export class Fetcher {
       if (isNewTopic || refusal !== undefined) await this.checkPosition(buffer, refusal, onJump)
       this.#localStarts.delete(buffer)
       // A full buffer gets no answer that would clear an earlier report.
-      if (buffer.isFull) source.noteStall(undefined)
+      if (buffer.isFull) source.reportStall(undefined)
       try {
         refusal = await this.#pollAt(node).fill(buffer, leaderEpoch, (response, isIdle) => {
           attempt = 0
           const lacksRecords = response.batches.length === 0 && buffer.fetchFrom.offset < response.lastStableOffset
-          if (buffer.isFull || !lacksRecords) source.noteStall(this.#openTransactionIn(response, buffer))
+          if (buffer.isFull || !lacksRecords) source.reportStall(this.#openTransactionIn(response, buffer))
           // An answer that other partitions have filled neither begins a stall nor ends one.
           else if (isIdle) {
-            source.noteStall(withheld(source))
+            source.reportStall(withheld(source))
             void this.#stepOverGap(buffer, response)
           }
         })
@@ -81,7 +81,7 @@ export class Fetcher {
         checkRetriable(error, readingOf(source))
         refusal = undefined
       }
-      source.noteStall(unavailable(source))
+      source.reportStall(unavailable(source))
       metadata.forget(source.topic, source.partition)
       await sleep(runtime, backoffMs(runtime, attempt), source.signal)
     }
@@ -131,7 +131,7 @@ export class Fetcher {
       if (gapEnd < lastStableOffset) return
       if (next.kind === 'none' && !next.isProven) this.#warnOfGap(buffer, lastStableOffset)
       buffer.skipGap(lastStableOffset)
-      source.noteStall(undefined)
+      source.reportStall(undefined)
     } catch {
       // The next empty answer tries again.
     } finally {

@@ -33,13 +33,13 @@ export class HoleChase {
     return this.#hasLateHole
   }
 
-  noteHole(lastStableOffset: bigint): void {
+  trackHole(lastStableOffset: bigint): void {
     if (lastStableOffset > this.#needed) this.#needed = lastStableOffset
     this.#hasLateHole ||= this.#hasBegun
   }
 
   /** Retention removes old records as the cleaner does, while their keys may have newer ones. */
-  noteJump(logEnd: bigint): void {
+  trackJump(logEnd: bigint): void {
     this.#needed = logEnd
   }
 

@@ -5,7 +5,7 @@
 
 import { AsyncResource } from 'node:async_hooks'
 import { coordinationError, isRetriableTransport, overloadError, thrownMessage } from '../../base/errors.js'
-import { noteNoEffect, noteUnknownEffect } from '../../base/http-errors.js'
+import { trackNoEffect, trackUnknownEffect } from '../../base/http-errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { yieldToEventLoop } from '../../base/runtime.js'
 import { WarningLimit } from '../../base/warning-limit.js'
@@ -126,7 +126,7 @@ export class Caller {
       const { id, signal } = options
       checkId(id)
       const input = given === undefined ? undefined : encodeJson({ fleet: this.#fleet, entity }, 'input', given)
-      noteNoEffect(signal)
+      trackNoEffect(signal)
       signal?.throwIfAborted()
       this.#client.closing.throwIfAborted()
       const isRead = method !== null && this.#behaviour?.reads.has(method) === true
@@ -183,7 +183,7 @@ export class Caller {
     const name = named({ fleet: this.#fleet, entity })
     if (isStalled) throw overloadError(stall.refusalOf(`A call to ${name}`))
     const why = `Too many calls of this process wait for ${name} or for its owner; limit how many calls are in flight`
-    this.#internals.participation.calls.noteRefused(entity, why)
+    this.#internals.participation.calls.trackRefused(entity, why)
     throw overloadError(why)
   }
 
@@ -303,7 +303,7 @@ export class Caller {
     attempt.cancel = undefined
     const { participation, router } = this.#internals
     if (ended.outcome === 'returned') {
-      participation.calls.noteResponded(call.entity)
+      participation.calls.trackResponded(call.entity)
       if (call.outer !== undefined && !call.isRead && (ended.isMethod ?? this.#behaviour))
         call.outer.inner.effect = 'committed'
       return void this.#remove(call, true)?.resolve(ended.result)
@@ -318,7 +318,7 @@ export class Caller {
     call.state = step.needsNewId ? { ...step.state, newId: this.#nextId() } : step.state
     switch (step.next) {
       case 'reject':
-        if (Object(step.error.details).overloaded !== true) participation.calls.noteResponded(call.entity)
+        if (Object(step.error.details).overloaded !== true) participation.calls.trackResponded(call.entity)
         return void this.#remove(call)?.resolve(rejectedWith(step.error, call.state.hasCalled === true))
       case 'repeat':
         cancelAttempts(attempt)
@@ -398,7 +398,7 @@ export class Caller {
   /** Asks the owner why the call has no outcome. No owner runs this request, and one of 0.7.0 sets neither flag. */
   #probe(call: WaitingCall, inner: InnerCall): Flight {
     const [owner, hop] = [this.#endpoint.ownerOf(this.#fleet), this.#internals.router.hopTo(call.entity)]
-    const note = (found: Obstacle, hasNoOwner = hop === undefined && !owner?.serves(call.entity)): void => {
+    const track = (found: Obstacle, hasNoOwner = hop === undefined && !owner?.serves(call.entity)): void => {
       const now = this.#client.services.runtime.monotonicNow()
       const since = found === 'outage' ? (inner.outage?.since ?? now) : undefined
       inner.outage = { since, longestMs: Math.max(inner.outage?.longestMs ?? 0, now - (since ?? now)), hasNoOwner }
@@ -407,17 +407,17 @@ export class Caller {
     }
     const reply: RemoteAttempt['reply'] = (ended, clock) => {
       const isThere = call.attempt?.isSent === true || call.state.why.startsWith(stillQueued)
-      if (clock === undefined) note('outage', true)
-      else if (ended === undefined || ended instanceof Error || ended.isDown) note('outage')
-      else note(ended.isBusy && isThere ? 'slow' : 'other')
+      if (clock === undefined) track('outage', true)
+      else if (ended === undefined || ended instanceof Error || ended.isDown) track('outage')
+      else track(ended.isBusy && isThere ? 'slow' : 'other')
     }
-    if (inner.isProbing) note('outage')
+    if (inner.isProbing) track('outage')
     inner.isProbing = true
     const request = { ...requestOf(call), input: undefined, deadline: expired }
     const flight: Flight = { isSent: false, cancel: undefined }
     if (hop !== undefined) this.#members.send({ hop, request, flight, reply, silent: () => undefined })
     else if (owner !== undefined) owner.begin(request, (ended) => reply(ended, owner), false)
-    else note('outage')
+    else track('outage')
     return flight
   }
 
@@ -442,8 +442,8 @@ export class Caller {
 
   #abort(call: WaitingCall, signal: AbortSignal): void {
     this.#remove(call)?.reject(signal.reason)
-    if (mayHaveEffect(call) || call.state.hasCalled) noteUnknownEffect(signal)
-    else noteNoEffect(signal)
+    if (mayHaveEffect(call) || call.state.hasCalled) trackUnknownEffect(signal)
+    else trackNoEffect(signal)
   }
 
   #timeOut(call: WaitingCall, why: string): void {
@@ -453,7 +453,7 @@ export class Caller {
   }
 
   #giveUp(call: WaitingCall, why: string): void {
-    this.#internals.participation.calls.noteFailed(call.entity, why, call.beganAt)
+    this.#internals.participation.calls.trackFailed(call.entity, why, call.beganAt)
     this.#remove(call)?.reject(errorAtEnd(call, why))
   }
 

@@ -211,7 +211,7 @@ export class Owner {
 
   #overload(request: CallRequest): CallOutcome {
     const why = `Too many calls wait for ${named(this.#invoker.namesOf(request))} or for its owner; retry later`
-    this.#participation.calls.noteRefused(request.entity, why)
+    this.#participation.calls.trackRefused(request.entity, why)
     return overloaded(request, why)
   }
 
@@ -290,7 +290,7 @@ export class Owner {
     work.cycleTimer?.cancel()
     if (work.deadline !== 0) this.#deadlines.delete(work)
     this.#permits.release(request, work.permit)
-    if (work.isRemote && ended.outcome === 'returned') this.#participation.calls.noteResponded(request.entity)
+    if (work.isRemote && ended.outcome === 'returned') this.#participation.calls.trackResponded(request.entity)
     for (const done of waiters) done(ended)
   }
 

@@ -64,7 +64,7 @@ export async function saveFeeds(
       feeds.push(feed)
       lacks = `the time of the oldest unapplied record of '${topic}', which a restore on another cluster needs`
       const areOpen = await ask(what, ({ signal }) => {
-        const { bound } = groupLookup(services, { topic, groupId, signal, noteStall: () => undefined })
+        const { bound } = groupLookup(services, { topic, groupId, signal, reportStall: () => undefined })
         return Promise.all(feed.offsets.map(async (_, at) => (await bound(at, 'latest')) > (await bound(at, 'stable'))))
       })
       const readTimes = ({ signal }: Abortable): Promise<number[]> =>
@@ -103,7 +103,7 @@ async function saveFeed(
   deadline: Abortable,
 ): Promise<SavedFeed> {
   const length = await partitionCountOf(services, topic, Number.POSITIVE_INFINITY, deadline, 'Read')
-  const lookup = groupLookup(services, { topic, groupId, signal: deadline.signal, noteStall: () => undefined })
+  const lookup = groupLookup(services, { topic, groupId, signal: deadline.signal, reportStall: () => undefined })
   const stored = await Promise.all(Array.from({ length }, (_, partition) => lookup.start(partition)))
   const topicId = topicIdOf(services.cluster, topic)
   const offsets = stored.map((start, partition) => {

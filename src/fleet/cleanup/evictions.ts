@@ -136,7 +136,7 @@ export class Evictions {
     const { services, log, member } = this.#options
     const { runtime, settings } = services
     const { leaseMs, renewIntervalMs, staggerMs } = settings.policy
-    this.#noteOwnState()
+    this.#trackOwnState()
     const peers = [...log.view.members.newest.keys()].filter(
       (peer) => peer !== member && sessionOf(log.view, peer) !== undefined,
     )
@@ -154,7 +154,7 @@ export class Evictions {
     const now = runtime.monotonicNow()
     let next = now + longestPauseMs
     for (const peer of peers) {
-      const expiry = this.#noteAbsence(coordination, peer, now)
+      const expiry = this.#trackAbsence(coordination, peer, now)
       if (expiry !== undefined && expiry > now) next = Math.min(next, expiry)
     }
     for (const peer of this.#absences.keys()) if (sessionOf(log.view, peer) === undefined) this.#absences.delete(peer)
@@ -165,7 +165,7 @@ export class Evictions {
     const absent = [...this.#absences].filter(([, { since }]) => now >= since)
     const expiries = absent.map(([, { since }]) => since)
     // Members may also die together, so this sign alone gives no more than the time to renew.
-    this.#noteTrouble(lastOutage(expiries, peers.length, leaseMs), renewIntervalMs)
+    this.#trackTrouble(lastOutage(expiries, peers.length, leaseMs), renewIntervalMs)
     const own = this.#options.roleTerm()
     const mayJudge = this.#mayJudge()
     if (this.#trustedFrom > now) next = Math.min(next, this.#trustedFrom)
@@ -186,13 +186,13 @@ export class Evictions {
   }
 
   #mayJudge(): boolean {
-    this.#noteOwnState()
+    this.#trackOwnState()
     return this.#options.roleTerm() !== undefined && (this.#confirmedAt ?? 0) >= this.#trustedFrom
   }
 
   // Postpones evictions if this member has had trouble reaching Kafka. `failures` records only requests that got no
   // response. So an overdue renewal of the own lease also counts as trouble, which covers a broker that returns errors.
-  #noteOwnState(): void {
+  #trackOwnState(): void {
     const { runtime, settings, failures } = this.#options.services
     const { leaseMs, renewIntervalMs } = settings.policy
     const now = runtime.monotonicNow()
@@ -200,18 +200,18 @@ export class Evictions {
     const overdueMs = (renewIntervalMs + leaseMs) / 2
     if (own !== undefined) this.#confirmedAt = now - own.health.confirmedMsAgo
     // The trouble lasted until the renewal that ended it.
-    if (this.#isOverdue) this.#noteTrouble(this.#confirmedAt)
+    if (this.#isOverdue) this.#trackTrouble(this.#confirmedAt)
     this.#isOverdue = now - (this.#confirmedAt ?? now) > overdueMs
-    this.#noteTrouble(this.#isOverdue ? now : failures.lastAt)
+    this.#trackTrouble(this.#isOverdue ? now : failures.lastAt)
   }
 
-  #noteTrouble(at: number | undefined, graceMs = graceAfterOutageMs(this.#options.services.settings.policy)): void {
+  #trackTrouble(at: number | undefined, graceMs = graceAfterOutageMs(this.#options.services.settings.policy)): void {
     if (at !== undefined) this.#trustedFrom = Math.max(this.#trustedFrom, at + graceMs)
   }
 
   // Records the peer as absent if its lease has expired or it has none, and clears that record otherwise. Returns the
   // monotonic time from which the peer counts as expired, or undefined if the state of its lease is not known yet.
-  #noteAbsence(coordination: CoordinationLog, peer: MemberId, now: number): number | undefined {
+  #trackAbsence(coordination: CoordinationLog, peer: MemberId, now: number): number | undefined {
     const { services, log } = this.#options
     const { leaseMs } = services.settings.policy
     const session = sessionOf(log.view, peer)
@@ -249,22 +249,22 @@ export class Evictions {
     const beganAt = runtime.monotonicNow()
     const headStarts = this.#headStarts.get(session) ?? 0
     // An outage may have hit only the peer's partition or coordinator, so this member's own renewals do not show it.
-    const noteStall = (): void => {
+    const reportStall = (): void => {
       const now = runtime.monotonicNow()
       // One error may only show that the coordinator has moved long ago.
       const failedForMs = (services.coordinators.lastErrorAt(transactionKey(role)) ?? beganAt) - beganAt
       const hasStalled = now - beganAt > stallMs(settings.policy) || failedForMs > staleCoordinatorMs
       if (headStarts >= maxHeadStarts || !(hasStalled || holderHasReturned(coordination.stateOf(role)))) return
       this.#headStarts.set(session, headStarts + 1)
-      this.#noteTrouble(now)
+      this.#trackTrouble(now)
     }
     const isDead = (): boolean => {
-      noteStall()
-      this.#noteAbsence(coordination, peer, runtime.monotonicNow())
+      reportStall()
+      this.#trackAbsence(coordination, peer, runtime.monotonicNow())
       return sessionOf(log.view, peer) === session && this.isExpired(peer) && this.#mayJudge()
     }
     await takeDown({ services, log, coordination }, peer, isDead, deadline).catch((error: unknown) => {
-      noteStall()
+      reportStall()
       throw error
     })
   }

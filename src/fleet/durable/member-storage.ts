@@ -128,8 +128,8 @@ export class MemberStorage implements EntityStorage {
     return mailboxRecords(topic, partition, [{ key, value }])
   }
 
-  noteForgotten(): void {
-    this.#context.store.inboxOf(this.#place.partition)?.noteForgotten(this.#place.entity)
+  trackForgotten(): void {
+    this.#context.store.inboxOf(this.#place.partition)?.trackForgotten(this.#place.entity)
   }
 
   prepare(records: Sendable): readonly PreparedSend[] {
@@ -193,14 +193,14 @@ export class MemberStorage implements EntityStorage {
         await this.#commitErasure([], others.slice(first, first + tombstonesPerWrite))
       }
     } finally {
-      if (others.length > 0) store.inboxOf(place.partition)?.noteErased()
+      if (others.length > 0) store.inboxOf(place.partition)?.trackErased()
     }
     const hasState = record !== undefined
     await this.#commitErasure(
       erasureOf(header ?? noIds, { hasTimers: timers !== undefined }),
       request === undefined ? [] : [receiptOf(request, hasState ? 'erased' : 'absent')],
     )
-    if (!request?.withMessages) this.noteForgotten()
+    if (!request?.withMessages) this.trackForgotten()
     return true
   }
 

@@ -117,7 +117,7 @@ export class SegmentRoller {
       for await (const records of passOver(this.#services, partition, pass)) {
         for (const { key, value, timestamp } of records) {
           if (key !== null && value === null) erasures.takeTombstone(key, Number(timestamp))
-          erasures.noteAppend(Number(timestamp))
+          erasures.trackAppend(Number(timestamp))
         }
       }
       this.#found.set(partition, erasures)

@@ -69,13 +69,13 @@ export class Backpressure {
       this.#waiting.splice(this.#waiting.indexOf(waiter), 1)
       this.#left.notify()
     }
-    this.#estimate.noteSending(count)
+    this.#estimate.trackSending(count)
     try {
       await send()
-      this.#estimate.noteSettled(count)
+      this.#estimate.trackSettled(count)
     } catch (error) {
-      if (isCoordinationError(error, 'COMMIT_UNKNOWN')) this.#estimate.noteSettled(count)
-      else this.#estimate.noteUnsent(count)
+      if (isCoordinationError(error, 'COMMIT_UNKNOWN')) this.#estimate.trackSettled(count)
+      else this.#estimate.trackUnsent(count)
       throw error
     }
   }

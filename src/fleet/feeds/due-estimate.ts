@@ -53,16 +53,16 @@ export class DueEstimate {
     ].join('. ')
   }
 
-  noteSending(count: number): void {
+  trackSending(count: number): void {
     this.#unreported += count
   }
 
-  noteSettled(count: number): void {
+  trackSettled(count: number): void {
     this.#settled += count
   }
 
-  /** Takes back `noteSending` for messages that were not written. */
-  noteUnsent(count: number): void {
+  /** Takes back `trackSending` for messages that were not written. */
+  trackUnsent(count: number): void {
     this.#unreported -= count
   }
 

@@ -94,7 +94,7 @@ export class PartitionFeed {
       const yielded = this.#context.budget.yieldToEventLoop()
       const output = (await withSignal(Promise.resolve(result), this.#shard.signal)) ?? []
       if (countOf(output) > 0) this.#writer.add({ record, output })
-      return void this.#context.probes.note(record, this.#successOf(output, yielded))
+      return void this.#context.probes.track(record, this.#successOf(output, yielded))
     } catch (error) {
       this.#shard.signal.throwIfAborted()
       return { error, fault: faultOf(error, record) }

@@ -88,9 +88,9 @@ async function copyCheck(context: Imported, { number, signal }: Shard): ReturnTy
   const { services, topic, groupId, lastImport } = context
   const warning = copyWarning({ ...context, origin: lastImport.origin })
   if (warning === undefined) return undefined
-  const noteStall = context.stalls.track(undefined, topic)
-  const lookup = groupLookup(services, { topic, groupId, signal, noteStall })
-  const stored = await lookup.start(number).finally(() => noteStall(undefined))
+  const reportStall = context.stalls.track(undefined, topic)
+  const lookup = groupLookup(services, { topic, groupId, signal, reportStall })
+  const stored = await lookup.start(number).finally(() => reportStall(undefined))
   // The feed has begun before, or an operator has chosen its start.
   if (stored !== undefined && (stored.offset > 0n || !stored.isOurs)) return undefined
   return ({ messages }) => {
@@ -137,11 +137,12 @@ async function factsOf(
   const { services, fleet, topic, groupId } = context
   const { origin, appendedAt: importedAt } = context.lastImport
   const saved = origin?.feeds.find((feed) => feed.topic === topic)
-  const noteStall = context.stalls.track(undefined, topic)
-  const lookup = groupLookup(services, { topic, groupId, signal, noteStall })
+  const reportStall = context.stalls.track(undefined, topic)
+  const lookup = groupLookup(services, { topic, groupId, signal, reportStall })
   try {
     const starts = await Promise.all(partitions.map(lookup.start))
-    const originals = starts.length === 0 ? [] : await originalsOf(context, { topic, partition: 0, signal, noteStall })
+    const originals =
+      starts.length === 0 ? [] : await originalsOf(context, { topic, partition: 0, signal, reportStall })
     const ids = { clusterId: services.metadata.clusterId, topicId: topicIdOf(services.cluster, topic) }
     const entries = partitions.map(async (partition, at): Promise<[number, StartFacts]> => {
       const [earliest, latest, committedAt] = await Promise.all([
@@ -155,7 +156,7 @@ async function factsOf(
     })
     return new Map(await Promise.all(entries))
   } finally {
-    noteStall(undefined)
+    reportStall(undefined)
   }
 }
 

@@ -52,7 +52,7 @@ export class ProbeRecords {
   }
 
   /** Returns whether the record is a probe record. */
-  note(record: FedRecord, success: Success): boolean {
+  track(record: FedRecord, success: Success): boolean {
     if (record === this.#doubt?.record) this.#doubt = undefined
     if (success === 'skipped' || (success === 'instant' && this.#hasWaited)) return false
     if (success === 'waited' && !this.#hasWaited) this.#remembered.length = this.#successes = 0
@@ -70,7 +70,7 @@ export class ProbeRecords {
     for (const other of await this.#neighboursOf(record, signal)) {
       const result = await probe(other)
       if (result === 'failed') doubt.isLone = false
-      else if (this.note(other, result)) return true
+      else if (this.track(other, result)) return true
     }
     return false
   }

@@ -126,10 +126,13 @@ type Reset = readonly [flags: string, effect: string]
 const resetOfNew: Reset = ['--to-earliest', 'the oldest record, because the backup has applied none']
 
 function resetByTime({ origin }: Pick<StartFacts, 'origin'>, topics: readonly string[]): Reset {
-  const noted = topics.map((topic) => origin?.fedTopics?.[topic])
+  const recorded = topics.map((topic) => origin?.fedTopics?.[topic])
   const resetTo = (at?: number): string => `--to-datetime ${at === undefined ? 'TIME' : dateOf(at).toISOString()}`
-  if (noted.every((at) => typeof at === 'number'))
-    return [resetTo(Math.min(...noted)), 'the oldest record that the backup had not applied. That may repeat records']
+  if (recorded.every((at) => typeof at === 'number'))
+    return [
+      resetTo(Math.min(...recorded)),
+      'the oldest record that the backup had not applied. That may repeat records',
+    ]
   const risk = 'That may repeat or skip records, so choose an earlier time if the feed was behind'
   return [resetTo(origin?.startedAt), `the time of the backup. ${risk}`]
 }

@@ -36,7 +36,7 @@ export class AbortedRows {
     this.#member = member
   }
 
-  note(records: readonly SettledRecord[], now: number): void {
+  track(records: readonly SettledRecord[], now: number): void {
     const { view } = this.#log
     for (const { key: bytes, offset } of records) {
       if (bytes === null) continue

@@ -83,10 +83,10 @@ export class Sends {
       call.positions = positions
     },
     committed: (call: EntityCall, positions) => {
-      this.#noteSettled()
+      this.#trackSettled()
       this.#end(call, positions)
     },
-    failed: (call: EntityCall, error) => this.#noteFailure(call, error),
+    failed: (call: EntityCall, error) => this.#trackFailure(call, error),
   }
 
   constructor(options: SendsOptions) {
@@ -158,8 +158,8 @@ export class Sends {
     roleTerm.producer.add(call)
   }
 
-  #noteFailure(call: EntityCall, error: unknown): void {
-    this.#noteSettled()
+  #trackFailure(call: EntityCall, error: unknown): void {
+    this.#trackSettled()
     if (this.#roleTerm?.ended === undefined) this.#end(call, rejectedWithCallerLines(call.doubt ?? error))
     else if (isCoordinationError(error, 'COMMIT_UNKNOWN')) {
       call.doubt = error
@@ -180,7 +180,7 @@ export class Sends {
     call.resolve(outcome)
   }
 
-  #noteSettled(): void {
+  #trackSettled(): void {
     this.#inFlight -= 1
     if (this.#inFlight === 0) this.#noneInFlight.notify()
   }

@@ -37,7 +37,7 @@ async function attemptAlone<Result>(
 ): Promise<Result> {
   await log.announce([message], trial.isBesideSlow ? 'slow calls' : 'none')
   const { leaseMs } = membership
-  const loop = new BlockWatch(runtime, { leaseMs, checkEveryMs: leaseMs / 8, onBlock: () => log.noteBlocked() })
+  const loop = new BlockWatch(runtime, { leaseMs, checkEveryMs: leaseMs / 8, onBlock: () => log.trackBlocked() })
   loop.begin()
   let shared: Promise<void> | undefined
   const timer = runtime.setTimer(aloneMsOf(log.of(message)), () => {

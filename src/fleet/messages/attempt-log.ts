@@ -97,7 +97,7 @@ export class AttemptLog {
   /**
    * Call it when a message that runs alone has blocked the event loop. If that costs the lease, it counts as a death.
    */
-  noteBlocked(): void {
+  trackBlocked(): void {
     this.#options.process.rename()
   }
 
@@ -134,7 +134,7 @@ export class AttemptLog {
   }
 
   /** Changes the counts without a write. */
-  note(message: MessageKey, attempts: Attempts): void {
+  setCounts(message: MessageKey, attempts: Attempts): void {
     this.#known.set(message.id, attempts)
   }
 
@@ -143,7 +143,7 @@ export class AttemptLog {
    * only `withdraw` writes them.
    */
   renewIds(message: AnnouncedMessage): void {
-    this.note(message, afterPostponement(this.of(message), Math.floor(this.#options.membership.brokerNow())))
+    this.setCounts(message, afterPostponement(this.of(message), Math.floor(this.#options.membership.brokerNow())))
     this.#announced.set(message.id, message)
   }
 
@@ -197,7 +197,7 @@ export class AttemptLog {
     if (hasDied) await this.store(message, withPolicy(retry, attempts, afterDeath(attempts, now), now))
     // The message may wait long for its turn, and a death meanwhile must not count against it.
     else if (aloneIn !== undefined) await this.store(message, { ...attempts, isBesideSlow: undefined })
-    else this.note(message, attempts)
+    else this.setCounts(message, attempts)
   }
 
   async #write(messages: readonly MessageKey[], attemptsOf: (message: MessageKey) => Attempts): Promise<void> {

@@ -114,9 +114,9 @@ export class DueBatch implements Delivery {
         if (this.#owner.isClosed && message && runsAgain && last?.method?.hasCompensated(last.fault?.error))
           this.#context.attempts.renewIds(message)
         this.#owner.isSlow = this.#calls === 1 && this.#methodsMs >= (last?.holdsMessages ? quickMs : batchMs)
-        if (last?.fault && last.signal.aborted) this.#context.health.noteTimeout()
+        if (last?.fault && last.signal.aborted) this.#context.health.trackTimeout()
         // A method that has timed out never returns, and its failure has yet to be stored.
-        this.#context.slots.noteWriting(this.#owner, this.#methodsMs / Math.max(1, this.#calls))
+        this.#context.slots.trackWriting(this.#owner, this.#methodsMs / Math.max(1, this.#calls))
         handle.end('its messages are processed')
         resolve(result)
       }
@@ -142,19 +142,19 @@ export class DueBatch implements Delivery {
   }
 
   returned(): void {
-    if (this.#returns < this.#calls) this.#noteReturn()
+    if (this.#returns < this.#calls) this.#trackReturn()
     if (++this.#returns === this.#messages.length)
-      this.#context.slots.noteWriting(this.#owner, this.#methodsMs / Math.max(1, this.#calls))
+      this.#context.slots.trackWriting(this.#owner, this.#methodsMs / Math.max(1, this.#calls))
   }
 
   /** A method may write far more than it was given. */
-  #noteReturn(): void {
+  #trackReturn(): void {
     const { runtime, slots } = this.#context
     this.#methodsMs += runtime.monotonicNow() - this.#beganAt
     if (this.#last === undefined) return
     const { stateBytes, sends } = this.#last
     const sentBytes = bytesOfSends(sends, noStamp)
-    if (stateBytes + sentBytes > 2 * this.#givenBytes) slots.noteBytes(this.#owner, stateBytes + sentBytes)
+    if (stateBytes + sentBytes > 2 * this.#givenBytes) slots.trackBytes(this.#owner, stateBytes + sentBytes)
     this.#sentBytes += sentBytes
     slots.hold(this.#owner, stateBytes + this.#sentBytes)
   }
@@ -196,7 +196,7 @@ export class DueBatch implements Delivery {
     this.#owner.lastRunId = update.messageId = message.id
     const stored = message.value ?? UpdateTurn.takeTimer(turn, message.id)?.body
     this.#givenBytes = update.stateBytes + (stored?.length ?? 0)
-    slots.noteBytes(this.#owner, this.#givenBytes)
+    slots.trackBytes(this.#owner, this.#givenBytes)
     this.#delete(message, update)
     // An earlier update has cancelled or replaced the named timer.
     if (stored === undefined) return undefined
@@ -212,7 +212,7 @@ export class DueBatch implements Delivery {
       : receive?.(state, body as never, turn as never)
     const { trial } = this.#owner
     if (trial === undefined || !isThenable(result)) return result
-    const timer = runtime.setTimer(quickMs, trial.noteSlow)
+    const timer = runtime.setTimer(quickMs, trial.trackSlow)
     return Promise.resolve(result).finally(() => timer.cancel())
   }
 
@@ -223,7 +223,7 @@ export class DueBatch implements Delivery {
     if (!message.isNamed) add(message.key)
     if (attempts.mayHaveRecord(message)) add(utf8(encodeAttemptsKey(message)))
     // The term may end before the index has the tombstone.
-    inbox.noteDeleted(message.ref.offset, message.ref.dueAt)
+    inbox.trackDeleted(message.ref.offset, message.ref.dueAt)
   }
 
   #result(): BatchResult {

@@ -137,7 +137,7 @@ export class Mailbox implements BatchOwner {
     return this
   }
 
-  noteCommand(): this {
+  trackCommand(): this {
     this.#hasCommands = true
     return this
   }
@@ -369,10 +369,10 @@ export class Mailbox implements BatchOwner {
     const wait = this.#pauseAfter(message, attempts, error)
     // A discard makes the mailbox load its messages during a pause. If that fails, the pause still holds.
     const isInPause = !isCaused && isPausing(before, membership.brokerNow())
-    if (isLoaded && isInPause) log.note(message, { ...before, failures: attempts.failures })
+    if (isLoaded && isInPause) log.setCounts(message, { ...before, failures: attempts.failures })
     else if (isLoaded && (isCaused || hasNewIds || isStuck(attempts) || isSuspect(attempts)))
       await log.store(message, attempts)
-    else if (isLoaded) log.note(message, attempts)
+    else if (isLoaded) log.setCounts(message, attempts)
     return this.#ifStored(message, wait)
   }
 
@@ -411,7 +411,7 @@ export class Mailbox implements BatchOwner {
   #setFailure(failure: MessageFailure | undefined, error?: unknown): void {
     if (failure === this.#failure || this.isClosed) return
     this.#failure = failure
-    this.#context.health.noteFailure(this, failure, error)
+    this.#context.health.trackFailure(this, failure, error)
   }
 }
 

@@ -99,7 +99,7 @@ export class Mailboxes {
     for (const message of this.inbox.takeDiscards()) this.#of(message.entity).discard(message).resume()
     while (this.#context.slots.takesCommand) {
       const [commanded, gone] = [this.inbox.commands.takeFresh(), this.inbox.attempted.takeGone()]
-      if (commanded !== undefined) this.#of(commanded).noteCommand().admit()
+      if (commanded !== undefined) this.#of(commanded).trackCommand().admit()
       if (gone !== undefined) this.#of(gone.entity).discard(gone).admit(true)
       else if (commanded === undefined) return
     }
@@ -153,7 +153,7 @@ export class Mailboxes {
   #remove(mailbox: Mailbox): void {
     this.#byEntity.delete(mailbox.entity)
     this.inbox.release(mailbox.entity)
-    this.#context.health.noteFailure(mailbox, undefined)
+    this.#context.health.trackFailure(mailbox, undefined)
     this.#context.slots.release(mailbox)
   }
 }

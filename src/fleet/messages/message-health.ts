@@ -138,7 +138,7 @@ export class MessageHealth {
   }
 
   /** `error` is set if an attempt has just failed in this process. */
-  noteFailure(mailbox: object, failure: MessageFailure | undefined, error?: unknown): void {
+  trackFailure(mailbox: object, failure: MessageFailure | undefined, error?: unknown): void {
     if (failure !== undefined && isStuck(failure.attempts)) this.#stuck.set(mailbox, failure)
     else this.#stuck.delete(mailbox)
     if (failure === undefined || isPostponed(failure.attempts)) return void this.#failing.delete(mailbox)
@@ -166,7 +166,7 @@ export class MessageHealth {
   }
 
   /** Warns of many timeouts, at most once within `timeoutMs`. */
-  noteTimeout(): void {
+  trackTimeout(): void {
     const { diagnostics, membership, runtime, settings } = this.#options
     const now = runtime.monotonicNow()
     if (now >= this.#timeouts.until) this.#timeouts = { count: 0, until: now + settings.timeoutMs }

@@ -28,7 +28,7 @@ export interface Trial {
   /** Whether slow calls were still running when it began to run alone. */
   readonly isBesideSlow: boolean
   /** Call it when `receive` turns out to wait for something. */
-  noteSlow(): void
+  trackSlow(): void
   /**
    * Call it when the attempt begins to run beside other messages. If it hangs, the trial ends after `longestTrialMs`.
    */
@@ -97,7 +97,7 @@ export class Search {
         return of === undefined || (of.running === 1 && roomOf(of) === 0)
       },
       admitted,
-      noteSlow: () => of && this.#endQuick(of),
+      trackSlow: () => of && this.#endQuick(of),
       share: () => {
         entry.state = 'shared'
         entry.limit?.cancel()
@@ -117,7 +117,7 @@ export class Search {
   }
 
   /** Call it when a fleet may have become quiet. */
-  noteQuiet(): void {
+  trackQuiet(): void {
     if (this.stopsOthers) this.#reviewSoon()
   }
 

@@ -178,7 +178,7 @@ export class Slots implements SearchedFleet {
   }
 
   /** Call it when the holder only waits for its commit. `methodMs` is the mean time of its methods. */
-  noteWriting(holder: SlotHolder, methodMs: number): void {
+  trackWriting(holder: SlotHolder, methodMs: number): void {
     holder.isReceiving = false
     this.#endCalling(holder, methodMs)
     if (this.#running.delete(holder)) inNoCallersContext(() => this.grant())
@@ -218,7 +218,7 @@ export class Slots implements SearchedFleet {
   }
 
   /** Call it with the size of a state and one message. */
-  noteBytes(holder: SlotHolder, bytes: number): void {
+  trackBytes(holder: SlotHolder, bytes: number): void {
     holder.bytes = Math.max(holder.bytes, bytes)
     this.#meanBytes += (bytes - this.#meanBytes) / 8
     this.hold(holder, bytes)
@@ -282,7 +282,7 @@ export class Slots implements SearchedFleet {
     this.#slowBytes += holder.heldBytes
     if (isWriting) this.hold(holder, copiesInWrite * holder.heldBytes)
     if (holder.isLoading) this.#beginOverdue(holder)
-    else this.noteBytes(holder, holder.bytes)
+    else this.trackBytes(holder, holder.bytes)
     this.grant()
   }
 
@@ -322,7 +322,7 @@ export class Slots implements SearchedFleet {
 
   grant(): void {
     const { ordinary, suspect, retry, stuck } = this.#queues
-    if (this.isQuiet) this.#options.search.noteQuiet()
+    if (this.isQuiet) this.#options.search.trackQuiet()
     while (retry.size + stuck.size > 0 && this.#takeRetry()) {
       this.#isStuckNext = retry.size === 0 || (stuck.size > 0 && !this.#isStuckNext)
       const holder = takeFirst(this.#isStuckNext ? stuck : retry)

@@ -128,15 +128,15 @@ export class Peers {
     try {
       const roles = new Set([memberRole(fleet, member)])
       const statuses = new Watch(services, roles, [peer.over.signal, closing], { mayLag: true, ages: this.#ages })
-      for await (const { state } of statuses) this.#note(member, peer, state)
+      for await (const { state } of statuses) this.#track(member, peer, state)
     } catch (error) {
       if (peer.over.signal.aborted || closing.aborted) return
       services.diagnostics.warn({ fleet, member, err: error }, "Cannot watch a member's lease; check Kafka")
-      this.#note(member, peer, 'unknown')
+      this.#track(member, peer, 'unknown')
     }
   }
 
-  #note(member: MemberId, peer: Peer, state: LeadershipState): void {
+  #track(member: MemberId, peer: Peer, state: LeadershipState): void {
     // An eviction deletes both the lease and the member's row, and this process may read the lease's deletion first.
     // The state would then change from `expired` to `vacant`, and the dead member would no longer count as dead.
     if (state === peer.state || (state === 'vacant' && peer.state === 'expired')) return

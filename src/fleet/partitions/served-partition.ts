@@ -121,7 +121,7 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
   ended(served: ServedEntity<State>): void {
     this.#entities.delete(served)
     if (this.#idle?.left.has(served) === true) this.#options.lastFinish.at = this.#options.runtime.monotonicNow()
-    this.#noteProgress(served)
+    this.#trackProgress(served)
     this.#settleIfDone()
   }
 
@@ -151,7 +151,7 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
       const left = new Set([...this.#entities].filter(({ isInUse }) => !isInUse))
       this.#idle = { left, progressAt: now }
       this.#handOff(left, (served) => {
-        if (served.isInUse) this.#noteProgress(served)
+        if (served.isInUse) this.#trackProgress(served)
         return !served.isInUse
       })
     }
@@ -208,7 +208,7 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
     this.#options.warn(name, undefined, message)
   }
 
-  #noteProgress(served: ServedEntity<State>): void {
+  #trackProgress(served: ServedEntity<State>): void {
     if (this.#idle?.left.delete(served) !== true) return
     this.#idle.progressAt = this.#options.runtime.monotonicNow()
     if (this.#idle.left.size === 0) this.#replan()

@@ -3,7 +3,7 @@
 import type { ServerResponse } from 'node:http'
 import { isCoordinationError } from '../../base/errors.js'
 import { FailingCalls, isCallersDoing } from '../../base/failing-calls.js'
-import { noteNoEffect } from '../../base/http-errors.js'
+import { trackNoEffect } from '../../base/http-errors.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 import type { Delivery } from './destination.js'
@@ -45,19 +45,19 @@ export class CallHealth {
   }
 
   /** Call it when a call of a method has got no permit. */
-  noteRefused(entity: string, why: string): void {
+  trackRefused(entity: string, why: string): void {
     const lastAt = this.#runtime.monotonicNow()
     this.#refusals = { since: this.#refusals?.since ?? lastAt, lastAt, why }
-    this.noteFailed(entity, why, lastAt)
+    this.trackFailed(entity, why, lastAt)
   }
 
   /** Call it when a call of a method has reached its deadline. */
-  noteFailed(entity: string, why: string, beganAt: number): void {
+  trackFailed(entity: string, why: string, beganAt: number): void {
     this.#methods.failed(attemptsFor(entity), why, beganAt)
   }
 
   /** Call it when an owner has ended a call of a method. A local call does not pass `deliver`. */
-  noteResponded(entity: string): void {
+  trackResponded(entity: string): void {
     this.#refusals = undefined
     this.#deliveries.succeeded(() => requestsFor(entity))
     this.#methods.succeeded(() => attemptsFor(entity))
@@ -72,7 +72,7 @@ export class CallHealth {
       this.#opens.succeeded(subject)
       return handle
     } catch (error) {
-      noteNoEffect(signal)
+      trackNoEffect(signal)
       if (isCoordinationError(error, 'NOT_OWNER') && error.reason === 'served') this.#opens.succeeded(subject)
       else if (!isCallersDoing(error, signal)) this.#opens.failed(subject(), error, beganAt)
       throw error

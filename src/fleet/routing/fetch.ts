@@ -2,7 +2,7 @@
 
 import { badValueError } from '../../base/config-errors.js'
 import { type CoordinationError, coordinationError, retriableError, thrownMessage } from '../../base/errors.js'
-import { noteUnknownEffect } from '../../base/http-errors.js'
+import { trackUnknownEffect } from '../../base/http-errors.js'
 import { linkedSignal } from '../../base/linked-signal.js'
 import { isError } from '../../base/thrown.js'
 import type { EntityName } from '../../format/fleet/names.js'
@@ -50,7 +50,7 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
     return upstream
   } catch (error) {
     unlink()
-    noteUnknownEffect(init.signal)
+    trackUnknownEffect(init.signal)
     init.signal?.throwIfAborted()
     const cause = error === hop.silence?.reason ? error : networkFailureIn(error)
     if (!isError(cause)) throw error

@@ -82,9 +82,9 @@ export class Router {
    * @throws what `carrier` throws; the signal's reason; `CLOSED`, `TOPIC`, `UNAUTHORIZED`, `UNSUPPORTED`.
    */
   deliver<T>(entity: EntityName, trail: Trail, carrier: Carrier<T>, signal?: AbortSignal): Promise<Delivery<T>> {
-    return this.#calls.deliver(entity, signal, async (noteUnreachable) => {
+    return this.#calls.deliver(entity, signal, async (trackUnreachable) => {
       const refusals: Refusal[] = []
-      const delivery = await this.#route(entity, trail, carrier, signal, noteUnreachable, refusals)
+      const delivery = await this.#route(entity, trail, carrier, signal, trackUnreachable, refusals)
       if (delivery.kind === 'delivered') return delivery
       const staleMs = this.#source.current?.staleMs ?? 0
       const why = staleMs === 0 ? delivery.why : `${delivery.why}. ${staleView(staleMs)}`
@@ -136,7 +136,7 @@ export class Router {
     trail: Trail,
     carrier: Carrier<T>,
     signal: AbortSignal | undefined,
-    noteUnreachable: (origin: string) => void,
+    trackUnreachable: (origin: string) => void,
     refusals: Refusal[],
   ): Promise<Delivery<T>> {
     const { runtime, settings } = this.#client.services
@@ -189,7 +189,7 @@ export class Router {
         })
         if (result !== undefined) return { kind: 'delivered', result }
         unreachable.unshift(url.origin)
-        noteUnreachable(url.origin)
+        trackUnreachable(url.origin)
         // The unreachable owner may have just left, so read the newest rows before choosing again.
         if (ownerNow() === member) await this.#catchUp(log, signal)
       }

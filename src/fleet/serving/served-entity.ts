@@ -542,7 +542,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   }
 
   closed(handle: Handle<unknown>): void {
-    this.#queue?.noteEnded(handle)
+    this.#queue?.trackEnded(handle)
     const before = this.handles
     if (this.#handles?.get(handle) === 'hold') this.#holds -= 1
     if (this.#handles?.get(handle) === 'mailbox') this.#mailboxes -= 1

@@ -29,7 +29,7 @@ function delayOf(connection: ClusterConnection, now: number, expiresAt: number):
 }
 
 /** A slow answer of the only broker that was asked says nothing about the others. */
-function noteResponse(connection: ClusterConnection, tookMs: number, at: number, asked: number): void {
+function trackResponse(connection: ClusterConnection, tookMs: number, at: number, asked: number): void {
   if (tookMs <= firstDelayMs) slowResponses.delete(connection)
   else if (asked > 1) slowResponses.set(connection, { tookMs, at })
 }
@@ -57,7 +57,7 @@ export function askAnyBroker<A extends ApiName>(
       connection.request<A>('seed', 'work', request, options).then(
         (response) => {
           const now = runtime.monotonicNow()
-          if (!hasResponse) noteResponse(connection, now - askedAt, now, asked)
+          if (!hasResponse) trackResponse(connection, now - askedAt, now, asked)
           hasResponse = true
           timer?.cancel()
           resolve(response)

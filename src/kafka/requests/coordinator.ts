@@ -89,14 +89,14 @@ export class Coordinators {
           this.#known.set(nameOf(key), response.node)
           return response.node
         }
-        this.noteError(key)
+        this.trackError(key)
         const refusal = refusalError('FindCoordinator', response.errorCode, attempted)
         if (disposition === 'permanent') throw refusal
         this.#lastRefusal = { error: refusal, at: this.#runtime.monotonicNow() }
         lastErrorCode = response.errorCode
       } catch (error) {
         if (!(error instanceof RequestFailure)) throw error
-        this.noteError(key)
+        this.trackError(key)
         throwIfPermanent(error, attempted)
         lastFailure = failureToReport(lastFailure, error, isPast(this.#runtime, deadline))
       }
@@ -142,7 +142,7 @@ export class Coordinators {
     for (const [name, { id }] of this.#known) if (id === nodeId) this.#known.delete(name)
   }
 
-  noteError(key: CoordinatorKey): void {
+  trackError(key: CoordinatorKey): void {
     this.#lastErrorAt.set(nameOf(key), this.#runtime.monotonicNow())
   }
 
@@ -202,7 +202,7 @@ export class Coordinators {
     return refused
   }
 
-  #noteBusy(key: CoordinatorKey, isBusy: boolean): void {
+  #trackBusy(key: CoordinatorKey, isBusy: boolean): void {
     const name = nameOf(key)
     if (!isBusy) this.#busySince.delete(name)
     else if (!this.#busySince.has(name)) this.#busySince.set(name, this.#runtime.monotonicNow())
@@ -253,11 +253,11 @@ export class Coordinators {
         })
         const errorCode = errorCodeOf(response)
         const disposition = dispositionOf(request.api, errorCode)
-        this.#noteBusy(key, disposition === 'retry-now')
+        this.#trackBusy(key, disposition === 'retry-now')
         if (disposition === 'retry-now') {
           delayMs = concurrentTransactionsDelayMs(busy++)
         } else if (disposition === 'find-again' || disposition === 'retry-later') {
-          this.noteError(key)
+          this.trackError(key)
           // A coordinator that lost its log's leadership in mid-append answers 15 or 16, and the record may yet be
           // kept.
           mayBeApplied = true
@@ -283,7 +283,7 @@ export class Coordinators {
         }
         if (error instanceof RequestFailure && error.written) responseLost = mayBeApplied = true
         if (error instanceof RequestFailure && error.written && error.kind === 'timeout') deadline.onNoResponse?.()
-        this.noteError(key)
+        this.trackError(key)
         this.forget(key)
         lastFailure = failureToReport(lastFailure, error, isPast(this.#runtime, deadline))
         delayMs = backoffMs(this.#runtime, attempt)

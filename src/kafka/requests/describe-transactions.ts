@@ -93,7 +93,7 @@ async function describeAt(
 ): Promise<ReadonlyMap<string, ObservedLookup>> {
   const attempted = { operation: 'Describe', resource: `transactional ids such as '${ids[0]}'` }
   const forget = (id: string): void => {
-    coordinators.noteError(transactionKey(id))
+    coordinators.trackError(transactionKey(id))
     coordinators.forget(transactionKey(id))
   }
   const sentAt = runtime.monotonicNow()

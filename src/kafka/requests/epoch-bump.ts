@@ -217,7 +217,7 @@ export class BumpLock {
       described = await settleUnknownIds(this.#cluster, this.#node, 'mint', response, options)
     } catch (error) {
       if (!(error instanceof RequestFailure)) throw error
-      this.#noteError()
+      this.#trackError()
       throwIfPermanent(error, attempted)
       throw new LookupFailure(`The transaction coordinator of '${this.#role}' did not respond: ${error.message}`, error)
     }
@@ -235,7 +235,7 @@ export class BumpLock {
     }
     const refusal = refusalError('DescribeTransactions', description.errorCode, attempted)
     if (disposition === 'permanent') throw refusal
-    this.#noteError()
+    this.#trackError()
     throw new LookupFailure(refusal.message, refusal)
   }
 
@@ -267,19 +267,19 @@ export class BumpLock {
       if (disposition === 'retry-now') return { kind: 'repeat-lookup' }
       const refusal = refusalError('InitProducerId', response.errorCode, attempted)
       if (disposition === 'permanent') throw refusal
-      this.#noteError()
+      this.#trackError()
       return { kind: 'failed', unknown: false, cause: refusal }
     } catch (error) {
       if (!(error instanceof RequestFailure)) throw error
-      this.#noteError()
+      this.#trackError()
       throwIfPermanent(error, attempted)
       return { kind: 'failed', unknown: error.written, cause: error }
     }
   }
 
-  #noteError(): void {
+  #trackError(): void {
     this.#queue.fastestLookupMs = undefined
-    this.#cluster.coordinators.noteError(transactionKey(this.#role))
+    this.#cluster.coordinators.trackError(transactionKey(this.#role))
     this.#cluster.coordinators.forget(transactionKey(this.#role))
   }
 }

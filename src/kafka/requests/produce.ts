@@ -156,12 +156,12 @@ async function findLeader(
     return leader
   } catch (error) {
     if (!(error instanceof RequestFailure)) throw error
-    noteFailure(entry, error, isPast(runtime, deadline))
+    trackFailure(entry, error, isPast(runtime, deadline))
     return undefined
   }
 }
 
-function noteFailure(entry: Pending, failure: RequestFailure, isAtDeadline: boolean): void {
+function trackFailure(entry: Pending, failure: RequestFailure, isAtDeadline: boolean): void {
   if (failureToReport(entry.problem.cause, failure, isAtDeadline) !== failure) return
   entry.problem = { message: failure.message, cause: failure }
 }
@@ -202,7 +202,7 @@ async function produceWithinLimit(
       last.bytes += bytes
     }
   }
-  if (requests[0]?.group.length !== group.length) requestLimits.noteUse(leader.node)
+  if (requests[0]?.group.length !== group.length) requestLimits.trackUse(leader.node)
   for (const request of requests) {
     if (isPast(runtime, deadline)) return
     await produceOnce(cluster, transactionalId, leader, request.group, deadline, outcomes)
@@ -317,7 +317,7 @@ async function produceOnce(
     for (const entry of group) {
       throwIfPermanent(error, { operation: 'Write', resource: `topic '${entry.target.topic}'` })
       if (error.written) entry.responseLost = entry.written = true
-      noteFailure(entry, error, isPast(runtime, deadline))
+      trackFailure(entry, error, isPast(runtime, deadline))
     }
     const topic = group[0]?.target.topic
     if (!error.written || topic === undefined) return

@@ -43,7 +43,7 @@ export class RemovedBrokers {
     this.#options = options
   }
 
-  noteRequest(node: Node, channel: ChannelName): void {
+  trackRequest(node: Node, channel: ChannelName): void {
     const used = this.#used.get(node.id)
     if (used === undefined) this.#used.set(node.id, { node, channels: new Set([channel]), quietChecks: 0 })
     else {
@@ -52,7 +52,7 @@ export class RemovedBrokers {
     }
   }
 
-  noteResponse({ id }: Node): void {
+  trackResponse({ id }: Node): void {
     const used = this.#used.get(id)
     if (used !== undefined) used.quietChecks = 0
   }

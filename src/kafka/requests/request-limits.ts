@@ -62,7 +62,7 @@ export class RequestLimits {
   }
 
   /** Called when the limit has changed or prevented a request. */
-  noteUse(node: Node): void {
+  trackUse(node: Node): void {
     const limit = this.#limits.get(node.id)
     if (limit === undefined || this.#runtime.monotonicNow() - limit.triedAt < freshMs) return
     this.#inBackground(node, async () => {

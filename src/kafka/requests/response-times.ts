@@ -86,7 +86,7 @@ export class ResponseTimes {
       onResponse(ms)
       // The last tick is still under way.
       const unblockedMs = Math.min(ms, this.#unblockedMs - unblockedBefore + tickMs)
-      if (unblockedMs >= slowMs) this.#noteSlow(startedAt, unblockedMs)
+      if (unblockedMs >= slowMs) this.#trackSlow(startedAt, unblockedMs)
     }
   }
 
@@ -99,7 +99,7 @@ export class ResponseTimes {
     })
   }
 
-  #noteSlow(startedAt: number, ms: number): void {
+  #trackSlow(startedAt: number, ms: number): void {
     this.#lower(ms)
     const before = this.#sample
     if (before !== undefined && startedAt < before.at) return

@@ -10,7 +10,7 @@ import { retry, untilAborted } from './retry.js'
 
 export interface Source extends TopicPartition {
   readonly signal: AbortSignal
-  readonly noteStall: NoteStall
+  readonly reportStall: ReportStall
 }
 
 /** Why a reader waits. */
@@ -23,7 +23,7 @@ export interface StallCause {
 }
 
 /** Records why a reader is stalled, or with undefined that it no longer is. */
-export type NoteStall = (cause: StallCause | undefined) => void
+export type ReportStall = (cause: StallCause | undefined) => void
 
 /** A stall is reported once it has lasted this long. */
 export const stallMs = 5_000
@@ -61,7 +61,7 @@ export function topicIdOf({ metadata }: Cluster, topic: string): string | undefi
 export async function persist<T>({ runtime }: Cluster, source: Source, ask: () => Promise<T>): Promise<T> {
   const check = (error: unknown): void => {
     checkRetriable(error, readingOf(source))
-    source.noteStall(unavailable(source))
+    source.reportStall(unavailable(source))
   }
   source.signal.throwIfAborted()
   return await retry(runtime, untilAborted(source.signal), { check }, () => withSignal(ask(), source.signal))

@@ -98,7 +98,7 @@ export class BrokerSockets {
   }
 
   /** Gives way for long, because the broker is up and has turned a dial away. */
-  noteLimit(): void {
+  trackLimit(): void {
     this.giveWay(this.#further.some(isConnected) ? limitedForMs : idleCloseMs, 'own')
   }
 

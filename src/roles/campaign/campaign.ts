@@ -101,7 +101,7 @@ export class Campaign {
       self: () => this.#me(),
       evaluate: () => this.#evaluate(),
       mustYield: (beganAt) => {
-        this.#outage.noteStep(beganAt)
+        this.#outage.trackStep(beganAt)
         return this.#isOnePass ? this.#owesRollCall() : this.#outage.mustProbe
       },
     })
@@ -217,7 +217,7 @@ export class Campaign {
       }
       case 'challenge': {
         if (this.#owesRollCall()) return (await this.#findsLiveMember()) ? undefined : 'again'
-        if (this.#hasSeenLeaseExpire()) this.#outage.noteErrorAt(this.#lastErrorAt())
+        if (this.#hasSeenLeaseExpire()) this.#outage.trackErrorAt(this.#lastErrorAt())
         const outcome = this.#outage.mustProbe && !this.#isOnePass ? this.#probe() : this.#challenge.attempt()
         return await this.#after(await this.#watched(outcome))
       }
@@ -397,7 +397,7 @@ export class Campaign {
     const begunAt = instantOf(runtime)
     const [offset = 0n] = await this.#append(`the registration of member '${memberId}'`, record, deadline)
     await this.#log.readTo(this.#role, offset, deadline)
-    this.#outage.noteStep(begunAt.monotonic)
+    this.#outage.trackStep(begunAt.monotonic)
     return { begunAt, end: { end: offset + 1n, askedAt: begunAt.monotonic }, transactionVersion: undefined }
   }
 
@@ -431,7 +431,7 @@ export class Campaign {
       this.#busy = { since: runtime.monotonicNow(), warning: new WarningLimit(), lookups: 0, wedgedIn: undefined }
     }
     const busy = this.#busy
-    this.#outage.noteStep(busy.since)
+    this.#outage.trackStep(busy.since)
     const error = stuckError(this.#services, this.#role, isBeingFinished(lookup) ? lookup : undefined, busy.since)
     if (error !== undefined && this.#isOnePass) throw error
     const isWedged = error?.code === 'WEDGED'
@@ -457,7 +457,7 @@ export class Campaign {
     const outcome = failedOrThrow(error, this.#signal)
     this.#health.failed(outcome.cause)
     this.#say('failed', thrownMessage(outcome.cause))
-    this.#outage.noteFailure()
+    this.#outage.trackFailure()
     const lease = this.#log.stateOf(this.#role)?.lease
     const wasLeader = lease?.kind === 'lease' && lease.member === this.#services.settings.memberId
     const attempt = Math.min(this.#failures++, wasLeader ? maxAttemptOfFormerLeader : Number.POSITIVE_INFINITY)

@@ -49,24 +49,24 @@ export class Outage {
     return lease?.kind === 'lease' && lease.member !== this.#services.settings.memberId
   }
 
-  noteFailure(): void {
+  trackFailure(): void {
     if (this.#headStarts >= maxHeadStarts) return
     this.#isOpen = true
     this.#at = this.#services.runtime.monotonicNow()
   }
 
   /** Notes a failure if a step that began at that monotonic instant has stalled. */
-  noteStep(beganAt: number): void {
+  trackStep(beganAt: number): void {
     const isBrief = !this.#hasYieldedToHolder && holderHasReturned(this.#log.stateOf(this.#role))
     if (this.#services.runtime.monotonicNow() - beganAt <= (isBrief ? briefStallMs : stallMs(this.#policy))) return
     this.#hasYieldedToHolder ||= isBrief
-    this.noteFailure()
+    this.trackFailure()
   }
 
   /** Notes an error that came just before the first challenge. Later ones may be late news of the same outage. */
-  noteErrorAt(at: number | undefined): void {
+  trackErrorAt(at: number | undefined): void {
     const isRecent = at !== undefined && this.#services.runtime.monotonicNow() - at < headStartMs(this.#policy)
-    if (isRecent && this.#headStarts === 0) this.noteFailure()
+    if (isRecent && this.#headStarts === 0) this.trackFailure()
   }
 
   /** Call it while the lease is live. */

@@ -23,7 +23,7 @@ export class BlockedTime {
   /**
    * A timer of the lease is so late. The client's own timer adds up many blocks, but is too coarse for a short lease.
    */
-  noteDelay(ms: number): void {
+  trackDelay(ms: number): void {
     this.#longestDelayMs = Math.max(this.#longestDelayMs, ms)
   }
 

@@ -127,7 +127,7 @@ export class Leadership implements AsyncDisposable {
     if (commits !== undefined && options?.offsets !== undefined) {
       return commits.during((track) => this.#watch(options, this.#term.producer.send(records, track(options))))
     }
-    commits?.noteSendWithoutOffsets()
+    commits?.trackSendWithoutOffsets()
     return this.#watch(options, this.#term.producer.send(records, options))
   }
 

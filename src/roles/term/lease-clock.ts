@@ -165,7 +165,7 @@ export class LeaseClock {
     this.#renewTimer?.cancel()
     this.#deadlineTimer?.cancel()
     const now = this.#runtime.monotonicNow()
-    this.#blocked.noteDelay(now - this.#deadlineTimerAt)
+    this.#blocked.trackDelay(now - this.#deadlineTimerAt)
     if (this.#state === 'ready' || this.#state === 'stopped') return
     if (this.#state === 'renewing') {
       this.#renewTimer = this.#runtime.setTimer(this.#renewAt - now, () => this.#renewInWave())

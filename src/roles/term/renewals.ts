@@ -59,7 +59,7 @@ export class Renewals {
       if (asked !== undefined) await renew()
       else await traced(this.#services.diagnostics, 'renew', { ...this.#state.fields, isBackground: true }, renew)
       this.#failures = 0
-      this.#state.noteSuccess()
+      this.#state.trackSuccess()
       asked?.resolve()
     } catch (failure) {
       const error = await this.#transactions.explain(failure)

@@ -73,16 +73,16 @@ export class TermState {
     return this.#lastFailure
   }
 
-  noteFailure(error: unknown): void {
+  trackFailure(error: unknown): void {
     this.#lastFailure = { error, at: this.#services.runtime.monotonicNow() }
   }
 
-  noteSuccess(): void {
+  trackSuccess(): void {
     this.#lastFailure = undefined
   }
 
   /** A lease of this term was committed at that offset. It was sent no earlier than `sentAt`. */
-  noteLease(offset: bigint, sentAt: Instant): void {
+  trackLease(offset: bigint, sentAt: Instant): void {
     if (offset > this.#lastLeaseOffset) this.#lastLeaseOffset = offset
     const read = this.#won.log.stateOf(this.#won.role)?.lease?.offset ?? -1n
     const first = this.#leases.findLastIndex((lease) => lease.offset <= read)

@@ -370,7 +370,7 @@ export class Term {
     try {
       sealed = await seal(this.#services, this.#won, deadline).finally(() => this.#wedge.stop())
     } catch (error) {
-      this.#state.noteFailure(error)
+      this.#state.trackFailure(error)
       this.#state.endInDoubt('Kafka did not confirm its resignation', error)
       return 'already-ended'
     }

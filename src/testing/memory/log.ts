@@ -11,9 +11,9 @@ import {
   type BatchVerdict,
   judgeBatch,
   noSequence,
-  noteBatch,
-  noteMarker,
   type ProducerState,
+  trackBatch,
+  trackMarker,
 } from './producer-state.js'
 import type { StoredBatch, StoredRecord } from './served.js'
 
@@ -294,11 +294,11 @@ export class PartitionLog {
     if (batch.transactional) this.#verified.delete(batch.producerId)
     if (batch.control === undefined) {
       const count = Number(batch.lastOffset - batch.baseOffset) + 1
-      noteBatch(this.#producers, batch, { baseOffset: batch.baseOffset, count, timestamp: batch.maxTimestamp })
+      trackBatch(this.#producers, batch, { baseOffset: batch.baseOffset, count, timestamp: batch.maxTimestamp })
       return
     }
     if (batch.control === 'other') return
-    const firstOffset = noteMarker(this.#producers, { ...batch, timestamp: batch.maxTimestamp })
+    const firstOffset = trackMarker(this.#producers, { ...batch, timestamp: batch.maxTimestamp })
     if (firstOffset === undefined) return
     const { producerId, control, baseOffset } = batch
     this.#ended.push({ producerId, firstOffset, markerOffset: baseOffset, control })

@@ -65,7 +65,7 @@ function isInOrder(
   return batch.baseSequence === (state.lastSequence + 1) % sequences
 }
 
-export function noteBatch(
+export function trackBatch(
   states: Map<bigint, ProducerState>,
   batch: Pick<ProducedBatch, 'producerId' | 'producerEpoch' | 'baseSequence' | 'transactional'>,
   position: { readonly baseOffset: bigint; readonly count: number; readonly timestamp: bigint },
@@ -83,7 +83,7 @@ export function noteBatch(
 }
 
 /** Notes a marker that was appended; returns the first offset of the transaction that it ends, if one was open. */
-export function noteMarker(
+export function trackMarker(
   states: Map<bigint, ProducerState>,
   marker: { readonly producerId: bigint; readonly producerEpoch: number; readonly timestamp: bigint },
 ): bigint | undefined {

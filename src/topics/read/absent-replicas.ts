@@ -52,7 +52,7 @@ export class AbsentReplicas {
   /**
    * Takes a Metadata response. One absence of a broker gives at most three warnings, and a fourth if it ends too late.
    */
-  note(partitions: readonly Partition[], retentionMs: number | undefined, now: number): readonly ReplicaWarning[] {
+  track(partitions: readonly Partition[], retentionMs: number | undefined, now: number): readonly ReplicaWarning[] {
     const limitMs = retentionMs ?? shortestRetentionMs
     if (limitMs === Number.POSITIVE_INFINITY) return []
     this.#update(partitions, now)

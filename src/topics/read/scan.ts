@@ -128,11 +128,12 @@ class ScanProgress {
     const settled: SettledRecord[] = []
     for (const batch of batches) {
       if (batch.lastOffset < this.position) continue
-      this.#noteSize(batch)
+      this.#trackSize(batch)
       if (batch.undecodable !== undefined) {
         this.#undecodable.push({ offset: batch.baseOffset, reason: batch.undecodable })
       }
-      if (batch.logAppendTime && batch.control === undefined) this.#noteAppendTime(batch.baseOffset, batch.maxTimestamp)
+      if (batch.logAppendTime && batch.control === undefined)
+        this.#trackAppendTime(batch.baseOffset, batch.maxTimestamp)
       for (const record of settleBatch(this.#open, batch, now)) settled.push(record)
       this.position = batch.lastOffset + 1n
     }
@@ -152,7 +153,7 @@ class ScanProgress {
     }
   }
 
-  #noteSize({ bytes = 0, control, records }: FetchedBatch): void {
+  #trackSize({ bytes = 0, control, records }: FetchedBatch): void {
     const size = this.#size
     size.bytes += bytes
     if (control !== undefined) size.markerBytes += bytes
@@ -160,7 +161,7 @@ class ScanProgress {
     size.longestMarkerRunBytes = Math.max(size.longestMarkerRunBytes, this.#runBytes)
   }
 
-  #noteAppendTime(offset: bigint, time: bigint): void {
+  #trackAppendTime(offset: bigint, time: bigint): void {
     const ms = this.#lastAppendTime === undefined ? 0 : Number(this.#lastAppendTime - time)
     if (ms > (this.#widestStepBack?.ms ?? 0)) this.#widestStepBack = { offset, ms }
     this.#lastAppendTime = time

@@ -110,7 +110,7 @@ export interface AskedEnd {
 }
 
 /** A reader that gets answers can still fall so far behind that the cleaner removes tombstones in front of it. */
-export function noteHighWatermark(tailed: TailedPartition, end: bigint): void {
+export function trackHighWatermark(tailed: TailedPartition, end: bigint): void {
   const { position, milestone, lastResponseAt } = tailed
   if (position === undefined) return
   if (position >= end) {
@@ -127,7 +127,7 @@ export function noteHighWatermark(tailed: TailedPartition, end: bigint): void {
  * A read that waits for its turn holds no record whose tombstone it could miss, so that wait does not count as its
  * time.
  */
-export function noteSkippedFetch({ reading, lastResponseAt }: TailedPartition, hasBatches: boolean): void {
+export function trackSkippedFetch({ reading, lastResponseAt }: TailedPartition, hasBatches: boolean): void {
   if (reading === undefined) return
   reading.hasBatches ||= hasBatches
   if (!reading.hasBatches) reading.startedAt = lastResponseAt

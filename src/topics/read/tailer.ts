@@ -46,11 +46,11 @@ import {
   failWaiters,
   hasReached,
   missingMarkerError,
-  noteHighWatermark,
-  noteSkippedFetch,
   type PartitionReader,
   type ReadFromEarliest,
   type TailedPartition,
+  trackHighWatermark,
+  trackSkippedFetch,
   unreachedError,
 } from './tailed-partition.js'
 import { type TopicChange, TopicIdentityCheck, type TopicIdentityOptions } from './topic-identity.js'
@@ -76,7 +76,7 @@ export class Tailer {
   constructor(cluster: Cluster, options: TailerOptions) {
     this.#cluster = cluster
     this.#options = options
-    const checked = (found: MetadataTopic): void => this.#noteReplicas(found)
+    const checked = (found: MetadataTopic): void => this.#trackReplicas(found)
     this.#identity = new TopicIdentityCheck(cluster, { ...options, checked }, (change) => this.#stopForChange(change))
   }
 
@@ -194,7 +194,7 @@ export class Tailer {
         this.#tailedAt(partition, tailed)
         return await this.#reached(tailed, { end: { end, askedAt }, producerId: undefined }, deadline)
       }
-      if (end !== undefined) this.#noteError(tailed, `ListOffsets answered ${end}, below what was read`)
+      if (end !== undefined) this.#trackError(tailed, `ListOffsets answered ${end}, below what was read`)
       await pause(runtime, backoffMs(runtime, attempt), deadline)
       if (isPast(runtime, deadline)) throw unreachedError(this.topic, tailed, undefined)
     }
@@ -279,7 +279,7 @@ export class Tailer {
     for (const { reader } of this.#stop(error)) reader.topicChanged(error)
   }
 
-  #noteReplicas(found: MetadataTopic): void {
+  #trackReplicas(found: MetadataTopic): void {
     this.#options.checked?.(found)
     for (const one of found.partitions) {
       if (one.leaderId < 0) continue
@@ -340,8 +340,8 @@ export class Tailer {
       tailed.open = new Map()
       tailed.clearedBits = new ClearedBits(this.#cluster, { topic: this.topic, partition: tailed.partition })
       tailed.holesEnd = 0n
-      this.#noteProgress(tailed)
-      // `#noteProgress` starts the read again when it took too long.
+      this.#trackProgress(tailed)
+      // `#trackProgress` starts the read again when it took too long.
       if (tailed.position === undefined) return false
     }
     if (!this.#isTailed(tailed)) return true
@@ -375,7 +375,7 @@ export class Tailer {
       if (leader === undefined) tailed.lastError = 'the partition has no leader'
       return leader
     } catch (error) {
-      this.#noteFailure(tailed, error)
+      this.#trackFailure(tailed, error)
       return undefined
     }
   }
@@ -393,19 +393,19 @@ export class Tailer {
     try {
       return await listOffset(this.#cluster, { topic: this.topic, partition: tailed.partition }, at, deadline)
     } catch (error) {
-      this.#noteFailure(tailed, error)
+      this.#trackFailure(tailed, error)
       return undefined
     }
   }
 
   /** @throws a failure that no further attempt can overcome. */
-  #noteFailure(tailed: TailedPartition, error: unknown): void {
+  #trackFailure(tailed: TailedPartition, error: unknown): void {
     if (error instanceof RequestFailure) this.#cluster.metadata.forget(this.topic, tailed.partition)
-    if (error instanceof RequestFailure || error instanceof OperatingFailure) this.#noteError(tailed, error.message)
+    if (error instanceof RequestFailure || error instanceof OperatingFailure) this.#trackError(tailed, error.message)
     checkRetriable(error, readingOf(this))
   }
 
-  #noteError(tailed: TailedPartition, message: string): void {
+  #trackError(tailed: TailedPartition, message: string): void {
     tailed.lastErrorAt = this.#cluster.runtime.monotonicNow()
     tailed.lastError = message
   }
@@ -551,7 +551,7 @@ export class Tailer {
 
   #failIfPermanent(tailed: TailedPartition, error: unknown): void {
     try {
-      this.#noteFailure(tailed, error)
+      this.#trackFailure(tailed, error)
     } catch (permanentFailure) {
       failWaiters(tailed, permanentFailure)
     }
@@ -616,11 +616,11 @@ export class Tailer {
         tailed.lastResponseAt = instantOf(runtime)
         tailed.attempts = 0
         tailed.lastError = undefined
-        noteSkippedFetch(tailed, reply.batches.length > 0)
+        trackSkippedFetch(tailed, reply.batches.length > 0)
         if (reply.highWatermark > tailed.holesEnd && hasHoles(tailed.position, reply.batches))
           tailed.holesEnd = reply.highWatermark
         this.#apply(tailed, reply, now)
-        noteHighWatermark(tailed, reply.highWatermark)
+        trackHighWatermark(tailed, reply.highWatermark)
       }
     }
   }
@@ -641,7 +641,7 @@ export class Tailer {
     for (const batch of batches) {
       if (batch.lastOffset < position) continue
       if (batch.undecodable !== undefined) tailed.reader.undecodable(batch.baseOffset, batch.undecodable)
-      this.#noteAbort(tailed, batch)
+      this.#trackAbort(tailed, batch)
       for (const record of settleBatch(tailed.open, batch, now)) settled.push(record)
       position = batch.lastOffset + 1n
       tailed.lastFetchedEpoch = batch.partitionLeaderEpoch
@@ -652,10 +652,10 @@ export class Tailer {
     if (last !== undefined && position > tailed.position) tailed.landmark = landmarkOf(last)
     tailed.position = position
     if (settled.length > 0) tailed.reader.records(settled, oldestOpenOffset(tailed.open) ?? position)
-    this.#noteProgress(tailed)
+    this.#trackProgress(tailed)
   }
 
-  #noteAbort(tailed: TailedPartition, batch: FetchedBatch): void {
+  #trackAbort(tailed: TailedPartition, batch: FetchedBatch): void {
     const aborted = abortedBy(tailed.open, batch)
     if (aborted?.[0] === undefined) return
     if (batch.isEmptyMarker) {
@@ -675,7 +675,7 @@ export class Tailer {
     return longestSince(this.#cluster.runtime, reading.startedAt) > this.#options.longestSilenceMs
   }
 
-  #noteProgress(tailed: TailedPartition): void {
+  #trackProgress(tailed: TailedPartition): void {
     const { runtime } = this.#cluster
     const { position, reading } = tailed
     if (position === undefined) return

@@ -64,7 +64,7 @@ describe('the age of an inner call', () => {
     }
     const { log, world } = setUp(uncleanAt)
     const message = messageOf('a', fields)
-    log.note(message, { ...noAttempts, failures })
+    log.setCounts(message, { ...noAttempts, failures })
     world.now += 5_000
     expect(log.ageOfCall(message, 'pay', mayHaveRun)).toBe(ageMs)
   })
@@ -97,7 +97,7 @@ test.each<[string, boolean, number | undefined, number, Attempts?]>([
   ['that was postponed', false, undefined, 0, { ...noAttempts, postponed: { count: 1 } }],
 ])('a message %s may have killed its owner: %s', (_, expected, uncleanAt, dueAt, attempts = undefined) => {
   const { log } = setUp(uncleanAt)
-  if (attempts) log.note(a, attempts)
+  if (attempts) log.setCounts(a, attempts)
   expect(log.mayHaveKilled(messageOf('a', { dueAt }))).toBe(expected)
 })
 

@@ -197,7 +197,7 @@ describe('a named timer', () => {
 
   test('counts the other timers of its entity towards the memory of the messages that are being received', async () => {
     const a = await receiving('a')
-    using noted = vi.spyOn(Slots.prototype, 'noteBytes')
+    using noted = vi.spyOn(Slots.prototype, 'trackBytes')
     await update(a, (state, turn) => {
       Object.assign(state, { text: 'x'.repeat(990_000) })
       turn.setTimer('large', 'x'.repeat(990_000), { afterMs: 60_000 })

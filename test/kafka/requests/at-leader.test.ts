@@ -132,7 +132,7 @@ test('without a leader, a single read fails, and a reader waits and says why', a
     "partition 1 of topic 'jobs' has no leader",
   )
   const stalls: unknown[] = []
-  const source = { ...place, signal: new AbortController().signal, noteStall: (cause: unknown) => stalls.push(cause) }
+  const source = { ...place, signal: new AbortController().signal, reportStall: (cause: unknown) => stalls.push(cause) }
   expect(await cluster.runtime.settle(leaderOf(cluster, source))).toMatchObject({ node })
   expect(stalls).toEqual([{ reason: 'unavailable', text: expect.stringContaining("'jobs' is unavailable") }])
 })

@@ -42,9 +42,9 @@ describe('while a step is held up', () => {
         removed.push(one)
       },
     })
-    brokers.noteRequest(node, 'work')
-    brokers.noteRequest({ ...otherNode, port: 1 }, 'work')
-    brokers.noteRequest(otherNode, 'mint')
+    brokers.trackRequest(node, 'work')
+    brokers.trackRequest({ ...otherNode, port: 1 }, 'work')
+    brokers.trackRequest(otherNode, 'mint')
     return {
       connection,
       runtime,
@@ -73,7 +73,7 @@ describe('while a step is held up', () => {
     connection.always('Metadata', (seen) => ({ ...metadataOf([]), ...(seen.node === node && { brokers: [node] }) }))
     hold(3_000)
     await runtime.advance(1_100)
-    brokers.noteResponse(otherNode)
+    brokers.trackResponse(otherNode)
     await runtime.advance(300)
     expect([removed, brokers.responding]).toEqual([[], node])
     await runtime.advance(100)

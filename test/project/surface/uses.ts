@@ -30,7 +30,7 @@ export function usesOf(file: ts.SourceFile, checker: ts.TypeChecker): Uses {
     return type === undefined ? [] : type.isUnion() ? type.types : [type]
   }
 
-  function noteMember(uses: Set<ts.Node>, owner: ts.Type | undefined, key: ts.Node): void {
+  function trackMember(uses: Set<ts.Node>, owner: ts.Type | undefined, key: ts.Node): void {
     if (!ts.isIdentifier(key) && !ts.isStringLiteralLike(key)) return
     for (const word of wordsOf(key.text)) words.add(word)
     for (const type of variantsOf(owner).map((one) => checker.getApparentType(one))) {
@@ -41,7 +41,7 @@ export function usesOf(file: ts.SourceFile, checker: ts.TypeChecker): Uses {
     }
   }
 
-  function noteCall(call: ts.CallExpression | ts.NewExpression): void {
+  function trackCall(call: ts.CallExpression | ts.NewExpression): void {
     const signature = checker.getResolvedSignature(call)
     if (signature?.declaration === undefined) return
     note(supplied, signature.parameters.slice(0, call.arguments?.length ?? 0))
@@ -50,20 +50,20 @@ export function usesOf(file: ts.SourceFile, checker: ts.TypeChecker): Uses {
     if (!ts.isExpressionStatement(user) && !ts.isVoidExpression(user)) results.add(signature.declaration)
   }
 
-  function noteCallback(callback: ts.SignatureDeclaration, expected: ts.Type | undefined): void {
+  function trackCallback(callback: ts.SignatureDeclaration, expected: ts.Type | undefined): void {
     for (const signature of variantsOf(expected).flatMap((type) => type.getCallSignatures())) {
       note(read, signature.parameters.slice(0, callback.parameters.length))
       if (signature.declaration) supplied.add(signature.declaration)
     }
   }
 
-  function noteObject(literal: ts.ObjectLiteralExpression): void {
+  function trackObject(literal: ts.ObjectLiteralExpression): void {
     const expected = checker.getContextualType(literal)
     for (const property of literal.properties) {
-      if (property.name) noteMember(supplied, expected, property.name)
+      if (property.name) trackMember(supplied, expected, property.name)
       if (!ts.isMethodDeclaration(property)) continue
       for (const member of variantsOf(expected).flatMap((type) => type.getProperty(property.name.getText()) ?? []))
-        noteCallback(property, checker.getTypeOfSymbol(member))
+        trackCallback(property, checker.getTypeOfSymbol(member))
     }
   }
 
@@ -73,14 +73,14 @@ export function usesOf(file: ts.SourceFile, checker: ts.TypeChecker): Uses {
     if (symbol) note(named, [symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol])
     if (ts.isLiteralExpression(node) || ts.isTemplateLiteralToken(node))
       for (const word of wordsOf(node.text)) words.add(word)
-    if (ts.isPropertyAccessExpression(node)) noteMember(read, checker.getTypeAtLocation(node.expression), node.name)
+    if (ts.isPropertyAccessExpression(node)) trackMember(read, checker.getTypeAtLocation(node.expression), node.name)
     if (ts.isElementAccessExpression(node))
-      noteMember(read, checker.getTypeAtLocation(node.expression), node.argumentExpression)
+      trackMember(read, checker.getTypeAtLocation(node.expression), node.argumentExpression)
     if (ts.isBindingElement(node))
-      noteMember(read, checker.getTypeAtLocation(node.parent), node.propertyName ?? node.name)
-    if (ts.isCallExpression(node) || ts.isNewExpression(node)) noteCall(node)
-    if (ts.isArrowFunction(node) || ts.isFunctionExpression(node)) noteCallback(node, checker.getContextualType(node))
-    if (ts.isObjectLiteralExpression(node)) noteObject(node)
+      trackMember(read, checker.getTypeAtLocation(node.parent), node.propertyName ?? node.name)
+    if (ts.isCallExpression(node) || ts.isNewExpression(node)) trackCall(node)
+    if (ts.isArrowFunction(node) || ts.isFunctionExpression(node)) trackCallback(node, checker.getContextualType(node))
+    if (ts.isObjectLiteralExpression(node)) trackObject(node)
     ts.forEachChild(node, visit)
   }
 

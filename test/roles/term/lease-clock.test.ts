@@ -94,7 +94,7 @@ class HeldTerm {
     const events = { renewalDue: () => this.#commit(), late: () => undefined, expired: () => undefined }
     this.clock = new LeaseClock(services, policy, sentAt, events)
     process.terms.add(this)
-    this.#noteDue(() => this.clock.start())
+    this.#trackDue(() => this.clock.start())
     const latest = sentAt.monotonic + intervalMs
     this.#judge('the first renewal', latest - intervalMs / 2, latest)
   }
@@ -106,7 +106,7 @@ class HeldTerm {
   /** As after a failed renewal, or a jump of the wall clock. */
   renewIn(delayMs: number): void {
     if (this.#isBusy) return
-    this.#noteDue(() => this.clock.renewIn(delayMs))
+    this.#trackDue(() => this.clock.renewIn(delayMs))
     this.#mayMoveMs = this.intervalMs
     this.#isRetry = true
   }
@@ -130,7 +130,7 @@ class HeldTerm {
       const alone = startedAt + intervalMs - (isWrite ? 0 : (startedAt - this.dueAt) % intervalMs)
       const stepMs = this.#isRetry ? alone - startedAt : intervalMs / 100
       this.#isRetry = false
-      this.#noteDue(() => this.clock.confirm(sentAt, startedAt))
+      this.#trackDue(() => this.clock.confirm(sentAt, startedAt))
       if (this.clock.phaseMs !== undefined)
         this.#judge('a renewal in phase', startedAt + 0.75 * intervalMs, startedAt + intervalMs)
       else this.#judge('a renewal', alone - (isWrite ? 0 : Math.min(this.#mayMoveMs, stepMs)), alone)
@@ -139,7 +139,7 @@ class HeldTerm {
   }
 
   /** The clock sets the timer of the renewal before that of the deadline. */
-  #noteDue(step: () => void): void {
+  #trackDue(step: () => void): void {
     this.#timesSet = []
     step()
     this.dueAt = this.#timesSet[0] ?? Number.NaN

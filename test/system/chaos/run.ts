@@ -161,7 +161,7 @@ async function runOn(cluster: KafkaCluster, options: RunOptions, folder: string)
   }
 
   const healedAt = await disturb(stage, { ...options, ...workload }, folder, note)
-  if (hasEagerCleaner) await noteCleaned(copy, folder, note)
+  if (hasEagerCleaner) await trackCleaned(copy, folder, note)
 
   progress('reading the logs')
   for (const pod of [...stage.members, callers]) pod?.send({ do: 'rest' })
@@ -274,7 +274,7 @@ function sample(bootstrap: readonly string[], note: Journal): AsyncDisposable {
 }
 
 /** The state topic has no copy, because only Java's consumer judges it. Its samples tell what was removed. */
-async function noteCleaned(copy: LogCopy, folder: string, note: Journal): Promise<void> {
+async function trackCleaned(copy: LogCopy, folder: string, note: Journal): Promise<void> {
   const sampled = entriesOf(readJournals(folder), 'sampled').reduce((sum, { removed }) => sum + removed, 0)
   for (const topic of compactedTopics) {
     note({ event: 'cleaned', topic, removed: topic === walletTopics.state ? sampled : await copy.removedFrom(topic) })

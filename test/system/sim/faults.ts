@@ -359,7 +359,7 @@ const exhaustEpoch: Fault = (world) => {
   const known = world.cluster.transactionalId(role)
   // A fence can raise the epoch to 32,767, which is past the last one that a producer gets.
   if (known === undefined || isUnfinished(known) || known.producerEpoch > 32_766) return undefined
-  world.noteForce()
+  world.trackForce()
   world.cluster.ageTransactionalId(role, Math.max(known.producerEpoch, 32_762 + Math.floor(world.random() * 5)))
   world.tell(`the epoch of ${role} is near its end`)
   return nothing
@@ -369,7 +369,7 @@ const forgetId: Fault = (world) => {
   const role = someRole(world)
   const known = world.cluster.transactionalId(role)
   if (known === undefined || isUnfinished(known)) return undefined
-  world.noteForce()
+  world.trackForce()
   world.cluster.forgetTransactionalId(role)
   world.tell(`${role} is forgotten`)
   return nothing
@@ -437,7 +437,7 @@ const strangerBumps: Fault = (world) => {
   const role = someRole(world)
   world.cluster.mint(role).then(
     (idAndEpoch) => {
-      world.noteBump(role, idAndEpoch)
+      world.trackBump(role, idAndEpoch)
       world.counts.note('state: a stranger minted')
     },
     () => {},
@@ -451,7 +451,7 @@ const portJoins: Fault = (world) => {
 }
 
 const depose: Fault = (world) => {
-  world.noteForce()
+  world.trackForce()
   void runningLife(world)?.depose(someRole(world))
   return nothing
 }

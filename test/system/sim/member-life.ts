@@ -86,11 +86,11 @@ export class MemberLife {
           new ObservedConnection(
             new MemoryConnection({ cluster, network, runtime: process }),
             (request) => {
-              this.#noteRequest(request)
+              this.#trackRequest(request)
               const isCut = options.fetchesOneBatch && request.api === 'Fetch'
               return isCut ? { ...request, maxBytes: 1, partitionMaxBytes: 1 } : request
             },
-            (request, response) => this.#noteResponse(request, response),
+            (request, response) => this.#trackResponse(request, response),
           ),
       },
       runtime: process,
@@ -188,7 +188,7 @@ export class MemberLife {
   }
 
   /** A holder never mints its own role plainly: its seal names the pair that it expects (I3, own token). */
-  #noteRequest(request: ApiRequest<ApiName>): void {
+  #trackRequest(request: ApiRequest<ApiName>): void {
     const { history, clock, memberId } = this.#options
     const life = this.process.name
     this.onRequest?.(request.api, request)
@@ -213,7 +213,7 @@ export class MemberLife {
     })
   }
 
-  #noteResponse({ api }: ApiRequest<ApiName>, response: ApiResponse<ApiName>): void {
+  #trackResponse({ api }: ApiRequest<ApiName>, response: ApiResponse<ApiName>): void {
     if (api === 'InitProducerId') this.#confirmedIds.add((response as ApiResponse<typeof api>).producerId)
     if (api !== 'DescribeTransactions') return
     for (const { producerId } of (response as ApiResponse<typeof api>).transactions) this.#confirmedIds.add(producerId)
@@ -242,7 +242,7 @@ export class MemberLife {
   }
 
   /** Notes a handle that this life was given. */
-  noteTenure(leadership: Leadership): Tenure {
+  trackTenure(leadership: Leadership): Tenure {
     const { history, counts, process, clock, memberId } = this.#options
     const { role, term } = leadership
     const token = leadership.token.toString()
@@ -259,7 +259,7 @@ export class MemberLife {
   async #work(leadership: Leadership): Promise<void> {
     const { history, counts, process, clock } = this.#options
     const { role, term } = leadership
-    const tenure = this.noteTenure(leadership)
+    const tenure = this.trackTenure(leadership)
     while (!leadership.signal.aborted) {
       const dice = process.random()
       if (dice < 0.04) {

@@ -63,7 +63,7 @@ export class Newcomers {
     this.ids = new Map(world.setting.roles.map((role) => [role, []]))
     // The oldest rule sees every request, also those of other ports. This one never applies.
     const when = (): boolean => {
-      this.#noteIds()
+      this.#trackIds()
       return false
     }
     world.cluster.rule({ when }, { do: 'drop' })
@@ -136,11 +136,11 @@ export class Newcomers {
     const readable = new Map(
       setting.roles.map((one) => [one, cluster.position(coordinationTopic, world.partitionOf(one)).highWatermark]),
     )
-    this.#noteIds()
+    this.#trackIds()
     this.#asking.add(process)
     try {
       for (const status of await statusesOf(client, call, role)) {
-        this.#noteIds()
+        this.#trackIds()
         const { state, token, lease } = status
         world.tell(
           `${name}, ${wallOffsetMs} ms ahead, learns by ${call} after ${(clock.wallNow() - from).toFixed(0)} ms: ${status.role} ${state} ${token ?? ''} ${lease?.expiresInMs ?? ''}`,
@@ -176,7 +176,7 @@ export class Newcomers {
     return Math.max(0, ...meant.map((handle) => handle.remainingMs()))
   }
 
-  #noteIds(): void {
+  #trackIds(): void {
     const { cluster, clock } = this.#world
     for (const [role, entries] of this.ids) {
       const { producerId, startedAtMs: startedAt = -1 } = cluster.transactionalId(role) ?? {}

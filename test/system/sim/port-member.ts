@@ -29,7 +29,7 @@ export interface PortWorld {
   readonly random: () => number
   partitionOf(role: string): number
   coordinatorOf(role: string): number
-  noteBump(role: string, idAndEpoch: ProducerIdAndEpoch): void
+  trackBump(role: string, idAndEpoch: ProducerIdAndEpoch): void
 }
 
 interface ProducerIdAndEpoch {
@@ -157,7 +157,7 @@ export class PortMember {
         pinned.InitProducerId,
       )
       if (response?.errorCode === code.none) {
-        this.#world.noteBump(this.#role, response)
+        this.#world.trackBump(this.#role, response)
         return { producerId: response.producerId, producerEpoch: response.producerEpoch }
       }
       await this.#sleep(retryMs)

@@ -223,13 +223,13 @@ export class World {
   }
 
   /** Something happens that ends a term whatever its lease says. */
-  noteForce(): void {
+  trackForce(): void {
     this.history.forced.push(this.clock.wallNow())
   }
 
-  noteBump(role: string, { producerId, producerEpoch }: { producerId: bigint; producerEpoch: number }): void {
-    this.noteForce()
-    this.#noteBump(role, `${producerId}:${producerEpoch}`)
+  trackBump(role: string, { producerId, producerEpoch }: { producerId: bigint; producerEpoch: number }): void {
+    this.trackForce()
+    this.#trackBump(role, `${producerId}:${producerEpoch}`)
   }
 
   /** By the time that somebody leads by the rules, the clock of whoever led before has told it to stop. */
@@ -282,7 +282,7 @@ export class World {
     this.history.tell(this.clock.monotonicNow(), line)
   }
 
-  #noteBump(role: string, token: string): void {
+  #trackBump(role: string, token: string): void {
     const { bumped } = this.history
     if (bumped.some((one) => one.role === role && one.token === token)) return
     const ends = Array.from(
@@ -298,7 +298,7 @@ export class World {
    * Notes what was minted since the last request: by the coordinator's word and not by the answer, which may be held up while others mint.
    * A pair that was not used yet has no transaction.
    */
-  #noteBumps(): void {
+  #trackBumps(): void {
     for (const role of this.setting.roles) {
       const known = this.cluster.transactionalId(role)
       if (known === undefined) continue
@@ -307,14 +307,14 @@ export class World {
         producerIds.push({ role, id: known.producerId, at: this.clock.wallNow() })
       }
       if (known.state === 'Empty' && known.producerEpoch >= 0) {
-        this.#noteBump(role, `${known.producerId}:${known.producerEpoch}`)
+        this.#trackBump(role, `${known.producerId}:${known.producerEpoch}`)
       }
-      this.#noteTimeout(role, known)
+      this.#trackTimeout(role, known)
     }
   }
 
   /** A coordinator ends what is past its timeout by raising the epoch; so does a mint, which somebody must have sent. */
-  #noteTimeout(role: string, known: TransactionalState): void {
+  #trackTimeout(role: string, known: TransactionalState): void {
     const { state, producerId, producerEpoch, startedAtMs, timeoutMs, updatedAtMs } = known
     if (state !== 'PrepareAbort' && state !== 'CompleteAbort') return
     const overdueAt = startedAtMs + timeoutMs
@@ -332,7 +332,7 @@ export class World {
   /** The cluster with its mints noted. */
   readonly #observed: ServingCluster = observing(
     () => this.cluster,
-    () => this.#noteBumps(),
+    () => this.#trackBumps(),
   )
 }
 

@@ -18,7 +18,7 @@ function warningsOf(retentionMs: number | undefined, absentAt: (minute: number) 
   const watch = new AbsentReplicas('t')
   return Array.from({ length: 1_500 }, (_, minute) =>
     watch
-      .note(absentAt(minute).map(partitionWithout), retentionMs, minute * minuteMs)
+      .track(absentAt(minute).map(partitionWithout), retentionMs, minute * minuteMs)
       .map((warning) => ({ minute, ...warning })),
   ).flat()
 }

@@ -40,8 +40,8 @@ async function run(bench: Bench, bad: BadEntities): Promise<Figures> {
   await using client = bank.client
   await bank.fleet.join()
   const sender = await client.acquire('sender')
-  const noteLoss = (): void => void counts.lostTerms++
-  subscribe(diagnosticChannelName('lost'), noteLoss)
+  const trackLoss = (): void => void counts.lostTerms++
+  subscribe(diagnosticChannelName('lost'), trackLoss)
 
   async function send(names: readonly string[]): Promise<void> {
     for (let from = 0; from < names.length; from += perSend) {
@@ -72,7 +72,7 @@ async function run(bench: Bench, bad: BadEntities): Promise<Figures> {
   await send(badNames)
   await untilCounted(() => tried.size, badNames.length)
   const rate = await rateFor(timedMs, badNames.length)
-  unsubscribe(diagnosticChannelName('lost'), noteLoss)
+  unsubscribe(diagnosticChannelName('lost'), trackLoss)
   check('The sum of the money', sumOf([...(await storedBalances(bank)).values()]), counts.sent)
   return { rate, lostTerms: counts.lostTerms }
 }

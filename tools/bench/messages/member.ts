@@ -80,11 +80,11 @@ const commands = {
       seen.heap = Math.max(seen.heap, heapUsed - before.heapUsed)
       seen.buffers = Math.max(seen.buffers, external - before.external)
     }, 50)
-    const noteLiveHeap = (): void => {
+    const trackLiveHeap = (): void => {
       seen.liveHeap = Math.max(seen.liveHeap, process.memoryUsage().heapUsed - before.heapUsed)
     }
     const collections = new PerformanceObserver((list) => {
-      if (list.getEntries().some(isFullCollection)) noteLiveHeap()
+      if (list.getEntries().some(isFullCollection)) trackLiveHeap()
     })
     collections.observe({ entryTypes: ['gc'] })
     await delay(dueAt - Date.now())
@@ -105,7 +105,7 @@ const commands = {
     collections.disconnect()
     // A short drain may have had no full collection.
     globalThis.gc?.()
-    noteLiveHeap()
+    trackLiveHeap()
     return { ...seen, ms, lostTerms: counts.lostTerms }
   },
 }

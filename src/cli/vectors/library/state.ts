@@ -130,7 +130,7 @@ export const erasureChecks: Checks = {
     const erasures = new Erasures()
     for (const [at, key, isTombstone] of records) {
       if (isTombstone) erasures.takeTombstone(Buffer.from(key), at)
-      erasures.noteAppend(at)
+      erasures.trackAppend(at)
     }
     same(erasures.needsRoll(segmentMs), needsRoll)
   },

@@ -49,14 +49,14 @@ export class AttemptedMessages {
   }
 
   /** Call it when a tombstone or a copy has replaced the record of a message at this offset. */
-  noteReplaced(offset: number): void {
+  trackReplaced(offset: number): void {
     const message = this.#byOffset.get(offset)
     this.#byOffset.delete(offset)
     if (message !== undefined && this.has(message.id)) this.#mayBeGone.set(message.id, message)
   }
 
   /** Call it with the new value of an entity's record of named timers. */
-  noteTimers(entity: EntityName, value: Uint8Array | null): void {
+  trackTimers(entity: EntityName, value: Uint8Array | null): void {
     const attempted = this.#byEntity.size === 0 ? undefined : this.#byEntity.get(entity)
     if (attempted === undefined) return
     const timers = value === null ? [] : timersOrUnknown(value, 0)

@@ -27,7 +27,7 @@ export class Erasures {
     if (id !== undefined) this.#receipts.set(id, at)
   }
 
-  noteAppend(at: number): void {
+  trackAppend(at: number): void {
     if (at > this.#appendedAt) this.#appendedAt = at
   }
 

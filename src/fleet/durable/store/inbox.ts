@@ -194,7 +194,7 @@ export class Inbox {
   take(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
     if (keyKind(key) === 'discard') return void this.#takeDiscard(key, record)
     if (replaced !== undefined && !this.#stopped.delete(replaced) && !this.#ignored.delete(replaced)) this.count -= 1
-    if (replaced !== undefined) this.attempted.noteReplaced(replaced)
+    if (replaced !== undefined) this.attempted.trackReplaced(replaced)
     if (record.value === null) return void this.#takeTombstone(record)
     const message = this.#parse(key, record)
     if (message === undefined) return void this.#ignored.add(Number(record.offset))
@@ -233,10 +233,10 @@ export class Inbox {
     const { count, dueAt } = value === null ? { count: 0, dueAt: undefined } : outlineOfTimers(value, appendedAt)
     this.count += count - (replaced === undefined ? 0 : (this.#timerCounts.get(replaced) ?? 1))
     if (replaced !== undefined) this.#timerCounts.delete(replaced)
-    if (value === null) this.noteDeleted(offset, appendedAt)
+    if (value === null) this.trackDeleted(offset, appendedAt)
     else if (count !== 1) this.#timerCounts.set(offset, count)
     if (dueAt !== undefined) this.#waiting.add({ isTimer: true, dueAt, offset, hash: this.hashOf(key) })
-    this.attempted.noteTimers(entity, value)
+    this.attempted.trackTimers(entity, value)
     this.#dropSpareRefs()
     this.#options.changed()
   }
@@ -246,16 +246,16 @@ export class Inbox {
   }
 
   /** Makes the next mark reach this offset and this due time. */
-  noteDeleted(offset: number, dueAt = -1): void {
+  trackDeleted(offset: number, dueAt = -1): void {
     this.deleted.offset = Math.max(this.deleted.offset, offset)
     this.deleted.dueAt = Math.max(this.deleted.dueAt, dueAt)
   }
 
-  noteErased(): void {
+  trackErased(): void {
     this.erasures += 1
   }
 
-  noteForgotten(entity: EntityName): void {
+  trackForgotten(entity: EntityName): void {
     if (this.#due.has(entity)) this.forgotten.push(entity)
     this.#options.changed()
   }
@@ -397,7 +397,7 @@ export class Inbox {
   }
 
   #takeTombstone(record: SettledRecord): void {
-    this.noteDeleted(Number(record.offset), Number(record.appendTime ?? -1))
+    this.trackDeleted(Number(record.offset), Number(record.appendTime ?? -1))
     this.#dropSpareRefs()
   }
 

@@ -98,7 +98,7 @@ export class StateIndex {
         this.#isComplete = true
         this.inbox.stopCovered()
         // A hole may be all that is left of a receipt.
-        this.inbox.noteDeleted(Number(options.tailer.holesEndOf(options.partition)) - 1 - offsetsOfWatermark)
+        this.inbox.trackDeleted(Number(options.tailer.holesEndOf(options.partition)) - 1 - offsetsOfWatermark)
         options.completed()
         if (this.erasures.lastAt >= 0) options.erased()
         this.soleWriter?.wake()
@@ -280,7 +280,7 @@ export class StateIndex {
       else if (kind === 'timers') this.#takeTimers(key, record, replaced)
     }
     if (this.#isComplete && this.inbox.storedWatermark !== storedWatermark) this.inbox.stopCovered()
-    this.erasures.noteAppend(Number(records.at(-1)?.appendTime ?? -1))
+    this.erasures.trackAppend(Number(records.at(-1)?.appendTime ?? -1))
     if (this.#isComplete && this.erasures.lastAt > erasedAt) this.#options.erased()
     this.soleWriter?.indexedBelow(settledBelow)
     offsets.settleBelow(settledBelow)

@@ -225,7 +225,7 @@ export class EntityWrites {
         for (const { update, kind, result, sends } of write.parts) {
           const hasForgotten = kind === 'wrote' && (update.forgets || update.resetsTo !== undefined)
           // A turn that writes to its mailbox is a message's or an operator's, or has called `retryNow`.
-          if (hasForgotten && !sends.some(({ isFromMailbox }) => isFromMailbox)) this.#owner.storage.noteForgotten?.()
+          if (hasForgotten && !sends.some(({ isFromMailbox }) => isFromMailbox)) this.#owner.storage.trackForgotten?.()
           if (kind === 'threw') update.reject(result)
           else update.resolve(result)
         }

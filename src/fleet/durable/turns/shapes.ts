@@ -28,7 +28,7 @@ export class ShapeRefusals {
   }
 
   /** Returns whether the refusal is the first for a while. */
-  note(message: string): boolean {
+  trackRefusal(message: string): boolean {
     const isFirst = this.problem === undefined
     this.#last = { message, at: this.#runtime.monotonicNow() }
     return isFirst

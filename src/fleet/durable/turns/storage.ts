@@ -51,7 +51,7 @@ export interface EntityStorage {
   /** The record that ends the pause of the entity's first message. */
   wake?(): Sendable
   /** Call it when a turn has forgotten the entity, and has not woken its messages. */
-  noteForgotten?(): void
+  trackForgotten?(): void
   /** Checks and copies records of the user. @throws `CONFIG` */
   prepare(records: Sendable): readonly PreparedSend[]
   /** Commits all records in one transaction, which begins after this call. Without any, it only checks the token. */

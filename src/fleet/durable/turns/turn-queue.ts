@@ -5,7 +5,7 @@
 import { Deadlines } from '../../../base/deadlines.js'
 import { coordinationError, isCoordinationError, overloadError, retriableError } from '../../../base/errors.js'
 import { FailingCalls, isCallersDoing } from '../../../base/failing-calls.js'
-import { noteNoEffect } from '../../../base/http-errors.js'
+import { trackNoEffect } from '../../../base/http-errors.js'
 import { whenAborted } from '../../../base/linked-signal.js'
 import { innermostOwner, isCalledWithin, type TrackedCallback, trackCallback } from '../../../base/reentrancy.js'
 import { nextTurn, yieldToEventLoop } from '../../../base/runtime.js'
@@ -176,7 +176,7 @@ export class TurnQueue implements WritesOwner {
     if (signal !== undefined) {
       update.unlink = whenAborted(signal, () => {
         this.#dequeue(update)
-        noteNoEffect(signal)
+        trackNoEffect(signal)
         update.reject(signal.reason)
       })
     }
@@ -257,7 +257,7 @@ export class TurnQueue implements WritesOwner {
   }
 
   /** Call it when a handle has ended. Its waiting updates are rejected at their turn. */
-  noteEnded(caller: UpdateCaller): void {
+  trackEnded(caller: UpdateCaller): void {
     if (this.#current?.update.caller === caller) this.#current.update.reject(caller.endError)
   }
 
@@ -283,7 +283,7 @@ export class TurnQueue implements WritesOwner {
   written(failure?: Parameters<WritesOwner['written']>[0]): void {
     if (this.#holder?.isSettled === true) this.#holder = undefined
     if (failure === undefined) this.#context.failures.succeeded(() => this.#subject)
-    else this.#noteFailure(failure.error)
+    else this.#trackFailure(failure.error)
     if (failure !== undefined && !this.#isWritingAlone) this.#failUnreturned(failure.behind)
   }
 
@@ -292,7 +292,7 @@ export class TurnQueue implements WritesOwner {
   }
 
   #checkAdmission(signal: AbortSignal | undefined, { call }: UpdateCaller): void {
-    noteNoEffect(signal)
+    trackNoEffect(signal)
     signal?.throwIfAborted()
     if ((call?.failure ?? call?.cycleTimer) !== undefined || !this.isCalledWithin) return
     const message = `update() of ${named(this.storage.names)} was called inside an update of the same entity, and would wait for itself; change the state that the function was given`
@@ -405,7 +405,7 @@ export class TurnQueue implements WritesOwner {
   }
 
   #refuse(error: Error): Promise<never> {
-    this.#noteFailure(error)
+    this.#trackFailure(error)
     return rejectedAfterYield(error)
   }
 
@@ -475,7 +475,7 @@ export class TurnQueue implements WritesOwner {
       this.#writes.committed = committedEntity(this.#context.settings, this.storage.names, loaded)
     }
     const fail = (error: unknown): void => {
-      this.#noteFailure(error)
+      this.#trackFailure(error)
       this.#failUnreturned(error)
     }
     try {
@@ -555,10 +555,11 @@ export class TurnQueue implements WritesOwner {
   #failToDecode(error: unknown): void {
     const { settings, shapeRefusals, warn } = this.#context
     const isOfShape = this.#writes.state?.shape !== settings.migrations.length && isCoordinationError(error, 'SCHEMA')
-    if (isOfShape && shapeRefusals.note(error.message)) warn({ ...this.storage.names, err: error }, error.message)
+    if (isOfShape && shapeRefusals.trackRefusal(error.message))
+      warn({ ...this.storage.names, err: error }, error.message)
     // The next update reads the record again, because somebody may have repaired it.
     if (!this.#writes.isWriting) this.#writes.committed = undefined
-    this.#noteFailure(error)
+    this.#trackFailure(error)
     this.#failUnreturned(error)
   }
 
@@ -654,7 +655,7 @@ export class TurnQueue implements WritesOwner {
     const overdue = this.#current?.update
     const isMessage = overdue?.caller.delivery !== undefined
     const error = overdueError(names, settings, isMessage)
-    if (!isMessage || settings.retry === undefined) this.#noteFailure(error, deadline - settings.timeoutMs)
+    if (!isMessage || settings.retry === undefined) this.#trackFailure(error, deadline - settings.timeoutMs)
     this.#cancelCycle(this, new Set())
     if (overdue !== undefined) overdue.fault = { error }
     overdue?.fail(error)
@@ -692,7 +693,7 @@ export class TurnQueue implements WritesOwner {
     return finalRefusal(overloadError(message))
   }
 
-  #noteFailure(error: unknown, beganAt?: number): void {
+  #trackFailure(error: unknown, beganAt?: number): void {
     if (!isCallersDoing(error)) this.#context.failures.failed(this.#subject, error, beganAt)
   }
 }

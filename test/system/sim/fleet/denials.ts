@@ -86,11 +86,11 @@ export class Denials {
   }
 
   /** Notes that a broker has refused a request for want of a permission. */
-  noteRefusal(): void {
+  trackRefusal(): void {
     this.#hasRefused = true
   }
 
-  noteWhole(): void {
+  trackWhole(): void {
     this.#overAt = this.#world.clock.monotonicNow()
   }
 
@@ -138,7 +138,7 @@ export class Denials {
 
   /** A denial counts once, at its first refusal. */
   #count(denials: readonly Denial[]): void {
-    this.noteRefusal()
+    this.trackRefusal()
     for (const denial of denials) {
       if (!this.#met.has(denial)) this.#world.counts.note(`denial: ${denial.name}`)
       this.#met.add(denial)

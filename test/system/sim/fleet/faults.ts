@@ -217,7 +217,7 @@ export function refuseInquiries(world: FleetWorld): Rule {
     )
   const when = (arrived: ArrivedRequest): boolean => {
     const isRefused = isInquiry(arrived)
-    if (isRefused) world.denials.noteRefusal()
+    if (isRefused) world.denials.trackRefusal()
     return isRefused
   }
   const topicAuthorizationFailed = 29

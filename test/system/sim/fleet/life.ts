@@ -181,7 +181,7 @@ export class FleetLife {
     const exclusive = this.#happens(0.2)
     const handle = await this.open(entity, { exclusive, signal: this.#happens(0.2) ? this.#impatience() : undefined })
     if (handle instanceof Error) return this.#redirect(entity, handle)
-    if (exclusive) this.#noteExclusive(handle)
+    if (exclusive) this.#trackExclusive(handle)
     const heedsSignal = this.#happens(0.5)
     let isHeld = true
     if (this.#happensByPartition(0.5)) {
@@ -229,7 +229,7 @@ export class FleetLife {
     return caller.signal
   }
 
-  #noteExclusive(handle: Ownership): void {
+  #trackExclusive(handle: Ownership): void {
     if (handle.signal.aborted) return
     if (this.#exclusive.get(handle.name)?.signal.aborted === false) {
       this.#world.history.violations.push(`${this.name} has two exclusive handles on ${handle.name}`)

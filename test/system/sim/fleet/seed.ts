@@ -35,7 +35,7 @@ export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Pro
   for (const { network } of world.lives) Object.assign(network.weather, { fleetPollMs: 0, statePollMs: 0 })
   world.tell('the world is whole again')
   world.isWhole = true
-  world.denials.noteWhole()
+  world.denials.trackWhole()
   await comeToRest(world)
   // The last transactions get their markers.
   await clock.advance(2_000)

@@ -84,9 +84,9 @@ export class Conduct {
         { do: 'answer', errorCode: code.leaderNotAvailable },
       )
       clock.setTimer(1.2 * this.#stage.plan.timeoutMs, () => rule.remove())
-      this.#note('loads')
+      this.#track('loads')
       await this.#leadership.table(tableTopic).catch(() => {})
-      this.#note('loaded')
+      this.#track('loaded')
     },
     'a reply waits behind a blocked event loop': async () => {
       const { process } = this.#life
@@ -96,10 +96,10 @@ export class Conduct {
       const reply = new Promise<void>((resolve) => {
         world.clock.setTimer(0.2 * plan.timeoutMs, () => process.enter(resolve))
       })
-      this.#note('loads')
+      this.#track('loads')
       process.compute(0.3 * plan.timeoutMs)
       await reply
-      this.#note('loaded')
+      this.#track('loaded')
     },
   }
 
@@ -122,7 +122,7 @@ export class Conduct {
     'with a batch, beside an idle loop': () => this.#holdBatch(idleTopic),
     'with a batch, beside a busy loop': () => this.#holdBatch(busyTopic),
     'after a lost role': async () => {
-      this.#stage.world.noteForce()
+      this.#stage.world.trackForce()
       this.#stage.world.clock.setTimer(0, () => void this.#stage.operator.depose(role))
       await this.#stallAfterAbort()
     },
@@ -182,27 +182,27 @@ export class Conduct {
 
   async #loop(topic: string, signal: AbortSignal, handle: () => Promise<void>): Promise<void> {
     const loop = {}
-    this.#note('waits', loop)
+    this.#track('waits', loop)
     try {
       for await (const _ of this.#leadership.read(topic, { from: 'latest', maxMessages: 1, signal })) {
-        this.#note('holds', loop)
+        this.#track('holds', loop)
         await handle()
         if (signal.aborted) break
-        this.#note('waits', loop)
+        this.#track('waits', loop)
       }
     } catch {
       // The end of the term or of the signal ends the loop. The judges look at the leadership's signal.
     }
-    this.#note('leaves', loop)
+    this.#track('leaves', loop)
   }
 
   #progress(): void {
-    this.#note('progress')
+    this.#track('progress')
     this.#leadership.progress()
     this.#stage.world.counts.note('called: leadership.progress')
   }
 
-  #note(what: Act['what'], loop?: object): void {
+  #track(what: Act['what'], loop?: object): void {
     this.#call.acts.push({ what, loop, at: this.#life.process.monotonicNow() })
   }
 

@@ -23,7 +23,7 @@ export async function takePart(stage: Stage, life: MemberLife): Promise<void> {
   async function track(leadership: Leadership, due?: DueRun): Promise<void> {
     const { term } = leadership
     const isFirst = !history.calls.some((call) => call.term === term)
-    if (isFirst) life.noteTenure(leadership)
+    if (isFirst) life.trackTenure(leadership)
     const run = due && { ...due, life: process.name, term, at: world.clock.wallNow() }
     const token = leadership.token.toString()
     const call: Call = { life, term, token, timeoutMs: progressTimeoutMs, run, at: process.monotonicNow(), acts: [] }

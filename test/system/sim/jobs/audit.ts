@@ -25,7 +25,7 @@ export async function audit(stage: Stage, life: MemberLife): Promise<void> {
 
   await ask('client.prepareTopic', client.prepareTopic({ notes: true }))
   const leadership = await ask('client.acquire', client.acquire(role))
-  life.noteTenure(leadership)
+  life.trackTenure(leadership)
   await new Chores(stage, life, leadership).respond(Number.POSITIVE_INFINITY)
   await ask('leadership.renew', leadership.renew())
   await sleep(process, markersMs)

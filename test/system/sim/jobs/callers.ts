@@ -31,7 +31,7 @@ export async function visit(stage: Stage, life: MemberLife, how: Pick<Visit, 'is
       : called(stage, life, 'client.tryAcquire', client.tryAcquire(role)))
     tell(leadership === undefined ? 'undefined' : 'led')
     if (leadership !== undefined) {
-      life.noteTenure(leadership)
+      life.trackTenure(leadership)
       const chores = new Chores(stage, life, leadership)
       if (plan.kind === 'cron') {
         const options = { interrupted: plan.interrupted, waitedMs: waits ? process.monotonicNow() - startedAt : 0 }
@@ -58,7 +58,7 @@ export async function keepSchedule(stage: Stage, life: MemberLife): Promise<void
   const { interrupted, missed } = stage.plan
   const choresOf = new Map<Leadership, Chores>()
   const work = (leadership: Leadership, run: DueRun): Promise<void> => {
-    if (!choresOf.has(leadership)) life.noteTenure(leadership)
+    if (!choresOf.has(leadership)) life.trackTenure(leadership)
     const chores = choresOf.get(leadership) ?? new Chores(stage, life, leadership)
     choresOf.set(leadership, chores)
     return job(stage, life, leadership, run, chores)

@@ -97,9 +97,9 @@ test('a distant standby yields once to a former leader that registers and cannot
 
 test('a former leader does not depose a successor whose lease it has not read yet', async () => {
   const { clock, terms, start } = world()
-  let noteLookup = () => {}
+  let trackLookup = () => {}
   const lookedUp = new Promise<void>((resolve) => {
-    noteLookup = resolve
+    trackLookup = resolve
   })
   let phase = 'calm'
   await start(
@@ -107,7 +107,7 @@ test('a former leader does not depose a successor whose lease it has not read ye
       if (api === 'DescribeTransactions' && phase === 'standby mints') {
         await sleep(clock, 15)
         phase = 'old reads late'
-        noteLookup()
+        trackLookup()
         await sleep(clock, 50)
       } else if (/cut off|standby mints/.test(phase) && /Txn|InitProducerId|DescribeTransactions/.test(api)) {
         return fail()

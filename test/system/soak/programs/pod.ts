@@ -67,7 +67,7 @@ function withError(fields: object, message: string): string {
   return 'err' in fields ? `${message}: ${fields.err}` : message
 }
 
-function noteFailure(kind: Kind, error: unknown): void {
+function trackFailure(kind: Kind, error: unknown): void {
   if (isCoordinationError(error) && passingCodes.includes(error.code)) {
     if (!signal.aborted) say({ event: 'failed', kind, message: `${error.code} ${error.message}` })
   } else if (error !== signal.reason) {
@@ -81,7 +81,7 @@ async function counted(kind: Kind, stop: AbortSignal, work: () => Promise<unknow
     await work()
     say({ event: 'done', kind })
   } catch (error) {
-    if (error !== stop.reason) noteFailure(kind, error)
+    if (error !== stop.reason) trackFailure(kind, error)
     throw error
   }
 }
@@ -137,7 +137,7 @@ async function forgetAbandoned(): Promise<void> {
   for (const name of [...abandoned]) {
     await forget(name).catch((error: unknown) => {
       // A killed owner keeps its entities until its lease has expired.
-      if (!isCoordinationError(error, 'NOT_OWNER')) noteFailure('durable entities', error)
+      if (!isCoordinationError(error, 'NOT_OWNER')) trackFailure('durable entities', error)
     })
   }
 }
@@ -157,7 +157,7 @@ async function useIds(): Promise<void> {
       await Promise.all([countOnce(order, count), delay(stepMs)])
       say({ event: 'done', kind: 'ids' })
     }
-  }).catch((error: unknown) => noteFailure('ids', error))
+  }).catch((error: unknown) => trackFailure('ids', error))
 }
 
 async function useDevice(): Promise<void> {
@@ -257,7 +257,7 @@ for (let isStarted = false; !isStarted; ) {
   isStarted = await start().then(
     () => true,
     async (error: unknown) => {
-      noteFailure('durable entities', error)
+      trackFailure('durable entities', error)
       return await delay(stepMs, signal.aborted)
     },
   )

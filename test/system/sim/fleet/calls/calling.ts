@@ -42,7 +42,7 @@ export class Calling {
   }
 
   /** A remote owner may not have heard yet that the caller has left, but its own process has. */
-  noteBegun({ number }: Order, process: SimulatedProcess): void {
+  trackBegun({ number }: Order, process: SimulatedProcess): void {
     if (this.left.get(number) === process)
       this.#world.history.violations.push(`order ${number} began after its caller had left`)
   }

@@ -42,7 +42,7 @@ export function defineTenant(world: FleetWorld, process: SimulatedProcess, isOld
     return apply(state, order, turn)
   }
   function take(state: Applied, order: Order, turn: MethodTurn): string | Promise<string> {
-    world.calling.noteBegun(order, process)
+    world.calling.trackBegun(order, process)
     return (order.pauseMs ?? order.inner) === undefined ? apply(state, order, turn) : applyLater(state, order, turn)
   }
   const methods = { take, takeNew: take }

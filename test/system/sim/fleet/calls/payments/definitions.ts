@@ -66,13 +66,13 @@ export function definitionsOf(stage: Stage, pod: Pod): Definitions {
         world.tell(`give of payment ${number} meets ${run.met}: ${error}`)
         throw error
       })
-    const noteAbort = (error: unknown): void => {
+    const trackAbort = (error: unknown): void => {
       if (turn.signal.aborted) run.isAborted = true
       world.tell(`the recovery of payment ${number} fails${turn.signal.aborted ? ' with its run' : ''}: ${error}`)
     }
     const refund = (): Promise<number> =>
       source.refund(payment).catch((error: unknown) => {
-        noteAbort(error)
+        trackAbort(error)
         // This error escapes in place of the first, and may have another reason.
         if (run.met !== 'its own shutdown' || !isCoordinationError(error, 'CLOSED')) run.met = undefined
         throw error
@@ -82,7 +82,7 @@ export function definitionsOf(stage: Stage, pod: Pod): Definitions {
     try {
       run.results.give = await (recovery === 'retry' ? give().catch(give) : give())
     } catch (error) {
-      if (recovery === 'read') await source.count().catch(noteAbort)
+      if (recovery === 'read') await source.count().catch(trackAbort)
       if (recovery.startsWith('refund')) run.results.refund = await refund()
       if (recovery === 'refund and time out') {
         await aborted(turn.signal)

@@ -179,7 +179,7 @@ class Bank implements Stage {
     const payerOf = ({ number }: Payment) => payers.get(`payer ${number}`)
     for (const payment of payments) if (payment.by !== 'call') this.#expect(payerOf(payment).order(payment))
     await sleep(this.world.clock, orderMs)
-    for (const payment of payments) if (payment.by === 'call') void this.#note(payment, payerOf(payment).pay(payment))
+    for (const payment of payments) if (payment.by === 'call') void this.#track(payment, payerOf(payment).pay(payment))
     await this.#move()
   }
 
@@ -187,7 +187,7 @@ class Bank implements Stage {
     promise.catch((error: unknown) => this.world.history.violations.push(`a step of the payments failed with ${error}`))
   }
 
-  async #note({ number }: Payment, call: Promise<number>): Promise<void> {
+  async #track({ number }: Payment, call: Promise<number>): Promise<void> {
     const { clock } = this.world
     const beganAt = clock.monotonicNow()
     const outcome = await call.then(
