@@ -382,7 +382,7 @@ test('ps and /proc agree on a process whose name looks like the fields after it'
     session: pid,
     name: 'a) Z 1 (b',
     startedAt: expect.any(Number),
-    catchesTerm: false,
+    catchesSigterm: false,
   }
   expect(processRow(pid)).toEqual({ ...row, ignoresHup: false })
   expect(rowsOfPs(pid)).toEqual([{ ...row, ignoresHup: true }])

@@ -39,7 +39,7 @@ export class Program extends EventEmitter {
   readonly options: SpawnOptions
   readonly name: string
   readonly startedAt: number = this.pid
-  readonly catchesTerm = false
+  readonly catchesSigterm = false
   ignoresHup = false
   parent: number
   diesOf: 'any signal' | 'SIGKILL' | 'nothing' = 'any signal'
@@ -101,7 +101,7 @@ export function useMachine(): void {
     vi.spyOn(messages, 'printMessage').mockImplementation((message) => void printed.push(message))
     vi.spyOn(processEnd, 'endProcess').mockImplementation(async (status) => void exits.push(status))
     const place = { id: 'own', pid: process.pid, parent: 1, group: 7, session: 8 }
-    const own = { ...place, name: 'node', startedAt: 0, catchesTerm: false, ignoresHup: false }
+    const own = { ...place, name: 'node', startedAt: 0, catchesSigterm: false, ignoresHup: false }
     vi.spyOn(process, 'cpuUsage').mockReturnValue({ user: 0, system: 0 })
     vi.spyOn(table, 'newestPid').mockImplementation(() => nextPid - 1)
     vi.spyOn(table, 'runningPids').mockImplementation(() => [own, ...running].map(({ pid }) => pid))

@@ -22,7 +22,7 @@ interface Row extends ProcessRow {
 
 function rowOf(pid: number, parent: number, more: Partial<Row> = {}): Row {
   const place = { id: `${pid} 0`, pid, parent, group: run, session: shell, name: 'sh', startedAt: pid }
-  return { ...place, catchesTerm: false, ignoresHup: false, hasCommandVariables: true, ...more }
+  return { ...place, catchesSigterm: false, ignoresHup: false, hasCommandVariables: true, ...more }
 }
 
 const withoutVariables = { hasCommandVariables: false }
@@ -42,7 +42,7 @@ const signalsAt = (family: Family, now: number): readonly string[] =>
   dueSignals(family, times, now).sendings.map(({ pid, signal }) => `${signal.slice(3)} ${pid}`)
 
 const script = rowOf(command, run)
-const trapping = rowOf(command, run, { catchesTerm: true })
+const trapping = rowOf(command, run, { catchesSigterm: true })
 
 test.each<[string, Row[], Row[], string[], string[], string[]]>([
   ['a child of a live command', [script, rowOf(5, command)], [script, rowOf(5, command)], [], [], ['KILL 4', 'KILL 5']],
@@ -122,7 +122,7 @@ test.each([
   expect([49, 50, 100].map((now) => signalsAt(family, now))).toEqual([[], late, ['KILL 5', 'KILL 6']])
 })
 
-const su = rowOf(command, run, { name: 'su', catchesTerm: true })
+const su = rowOf(command, run, { name: 'su', catchesSigterm: true })
 /** A process without the variables, in the session and the group of `leader`. */
 const under = (leader: number, pid: number, parent: number): Row =>
   rowOf(pid, parent, { session: leader, group: leader, ...withoutVariables })
@@ -339,7 +339,7 @@ class Machine {
     if (what === 'setsid') this.rows = [...others, { ...row, session: row.pid, group: row.pid }]
     if (what === 'title') this.rows = [...others, { ...row, hasCommandVariables: false }]
     if (what === 'su') this.rows = [...others, { ...row, name: 'su' }]
-    if (what === 'trap') this.rows = [...others, { ...row, catchesTerm: true }]
+    if (what === 'trap') this.rows = [...others, { ...row, catchesSigterm: true }]
     if (what !== 'fork') return
     // The lowest free pid, so that pids are reused at once.
     let pid = command
@@ -351,13 +351,13 @@ class Machine {
 
 test('no stranger gets a signal, nobody gets TERM twice or beside its parent, and KILL reaches all after TERM to the group', () => {
   const steps = fc.array(fc.tuple(fc.constantFrom('fork', 'fork', 'fork', 'exit', 'exit', 'setsid', 'trap'), fc.nat()))
-  let terms = 0
+  let sigterms = 0
   const property = fc.property(steps, fc.array(steps), fc.boolean(), (before, later, toGroup) => {
     const machine = new Machine()
     for (const step of before) machine.act(...step)
     let family = (toGroup ? afterGroupSignal : beforeOwnSignal)(atStart, tableOf(...machine.rows), 'SIGTERM')
-    const hadTerm = machine.rows.filter(({ id, group }) => (toGroup ? group === run : id === atStart.commandId))
-    const termed = new Set(hadTerm.map(({ id }) => id))
+    const hadSigterm = machine.rows.filter(({ id, group }) => (toGroup ? group === run : id === atStart.commandId))
+    const termed = new Set(hadSigterm.map(({ id }) => id))
     for (const [index, round] of [...later, []].entries()) {
       for (const step of round) machine.act(...step)
       const now = index === later.length ? times.killAt : Math.min(99, 20 * index)
@@ -370,9 +370,9 @@ test('no stranger gets a signal, nobody gets TERM twice or beside its parent, an
         for (const { id, parent } of hit) {
           expect(family.relatives.some(({ pid }) => pid === parent)).toBe(false)
           // A daemon's child is not watched, so the signal that it had is not known.
-          if (!hadTerm.some((row) => row.id === id && id !== atStart.commandId)) expect(termed).not.toContain(id)
+          if (!hadSigterm.some((row) => row.id === id && id !== atStart.commandId)) expect(termed).not.toContain(id)
           termed.add(id)
-          terms += 1
+          sigterms += 1
         }
       } else if (toGroup && machine.rows.every(({ session }) => session === shell)) {
         expect(hit).toEqual(machine.rows.filter(({ isOurs }) => isOurs))
@@ -380,7 +380,7 @@ test('no stranger gets a signal, nobody gets TERM twice or beside its parent, an
     }
   })
   fc.assert(property, { numRuns: 500 })
-  expect(terms).toBeGreaterThan(100)
+  expect(sigterms).toBeGreaterThan(100)
 })
 
 test('after any stop, each process of the command that a look could see has had KILL or is named, and no stranger', () => {

@@ -5,6 +5,7 @@ import { Readable } from 'node:stream'
 import { describe, expect, test, vi } from 'vitest'
 import type { ExitStatus } from '../../src/cli/exit-codes.js'
 import { Command } from '../../src/cli/run/command.js'
+import { decodeOrders, encodeOrders } from '../../src/cli/run/orders.js'
 import { newestPid, processTable } from '../../src/cli/run/process-table.js'
 import { supervise } from '../../src/cli/run/supervise.js'
 import { fakeLeadership } from '../../src/testing/index.js'
@@ -364,6 +365,16 @@ test.each([
   await ended
   expect([command.got, exits]).toEqual([got, [0]])
   expect(printed).toEqual(runs ? [expect.stringContaining('its mandate run has died')] : [])
+})
+
+test('the orders of the watchdog keep the fields of 1.1.0', () => {
+  const relative = { id: '5 0', pid: 5, parent: 4, group: 7 }
+  const family = { session: 8, group: 7, relatives: [{ ...relative, term: 'sent' }] }
+  const written = { state: { marks: ['MANDATE_TERM=7'], family }, graceMs: 5 }
+  const orders = decodeOrders(JSON.stringify(written))
+  expect(orders.state.commandVariables).toEqual(['MANDATE_TERM=7'])
+  expect(orders.state.family.relatives).toEqual([{ ...relative, sigterm: 'sent' }])
+  expect(JSON.parse(encodeOrders(orders))).toEqual(written)
 })
 
 describe('a command', () => {

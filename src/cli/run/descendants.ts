@@ -11,10 +11,10 @@ import { leftovers, type ProcessRow, type ProcessTable, pidOf, trace } from './l
 import { processTable } from './process-table.js'
 import { dueSignals, type Family, type StopTimes, stopTimes, updateFamily } from './stop-rules.js'
 
-/** All that another process needs in order to continue a stop. It passes through JSON. */
+/** All that another process needs in order to continue a stop. */
 export interface StopState {
   /** The command's `MANDATE_*` variables, as `NAME=value`. */
-  readonly marks: readonly string[]
+  readonly commandVariables: readonly string[]
   readonly family: Family
   /** On the clock of `machineNow`. Absent until the stop begins. */
   readonly times?: StopTimes
@@ -23,7 +23,7 @@ export interface StopState {
 }
 
 const lookEveryMs = 50
-/** A process that outlasts KILL for so long belongs to another user, or hangs in the kernel. */
+/** A process that outlasts SIGKILL for so long belongs to another user, or hangs in the kernel. */
 const killedWithinMs = 1_000
 /** A helper such as `tee` ends by itself just after the command, and is not worth a warning. */
 const helpersEndWithinMs = 250
@@ -45,12 +45,12 @@ export class Descendants {
 
   /** The family that `rule` finds among the processes that run now. */
   look(rule: (family: Family, table: ProcessTable) => Family = updateFamily): Family {
-    return rule(this.#state.family, processTable(this.#state.marks))
+    return rule(this.#state.family, processTable(this.#state.commandVariables))
   }
 
   /** Finds the command's processes among these, and returns their pids. It does not decide yet whom a stop spares. */
   track(pids: readonly number[]): readonly number[] {
-    const table = processTable(this.#state.marks, pids)
+    const table = processTable(this.#state.commandVariables, pids)
     const family = trace(this.#state.family, table)
     this.#update({ family, reached: updateFamily(family, table).relatives.map(({ pid }) => pid) })
     return (family.seen ?? []).map(pidOf)
@@ -84,7 +84,7 @@ export class Descendants {
 
   /** Without those that a stop has named already. */
   #leftovers(ranForMs: number | undefined): readonly ProcessRow[] {
-    const table = processTable(this.#state.marks)
+    const table = processTable(this.#state.commandVariables)
     const family = trace(this.#state.family, table)
     this.keep(family)
     const named = new Set(this.#stopped && family.relatives.map(({ id }) => id))

@@ -1,11 +1,11 @@
-/** How long the command of `run` has between TERM and KILL. Pure. */
+/** How long the command of `run` has between SIGTERM and SIGKILL. Pure. */
 import { type LeasePolicy, longestLeaseMs } from '../../election/policy.js'
 import { usageError } from '../exit-codes.js'
 
 export interface Grace {
   /** The role is lost, or may be. This time must fit into the lease. */
   readonly onLossMs: number
-  /** `run` itself got TERM. It renews the lease meanwhile. */
+  /** `run` itself got SIGTERM. It renews the lease meanwhile. */
   readonly onRequestMs: number
 }
 

@@ -1,14 +1,14 @@
 /**
  * Decides when the command of `run` must end because its lease may expire.
  *
- * The command gets TERM so early that it has its whole grace before another member may lead. `run` sends the signals.
+ * The command gets SIGTERM so early that it has its whole grace before another member may lead. `run` sends the signals.
  */
 import { linkedSignal } from '../../base/linked-signal.js'
 import { type Runtime, sleep, waitAtMost } from '../../base/runtime.js'
 import { thrownText } from '../../base/thrown.js'
 import type { Leadership } from '../../index.js'
 
-/** The command must get TERM now, and KILL at `killAt`. */
+/** The command must get SIGTERM now, and SIGKILL at `killAt`. */
 export interface CommandStop {
   /** Why the term ended; undefined if it has not ended yet and its lease could not be renewed in time. */
   readonly error: Error | undefined
@@ -19,7 +19,7 @@ export interface CommandStop {
 export type GuardedTerm = Pick<Leadership, 'signal' | 'remainingMs' | 'renew'>
 
 export interface GuardPolicy {
-  /** How long the command has between TERM and KILL. It has less if the lease expires earlier. */
+  /** How long the command has between SIGTERM and SIGKILL. It has less if the lease expires earlier. */
   readonly graceMs: number
   /**
    * How long before the end of the lease the command is killed at the latest: a killed process takes a moment to be

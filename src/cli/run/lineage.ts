@@ -17,7 +17,7 @@ export interface ProcessRow {
   readonly name: string
   /** In ms, on a clock of the system's choice. */
   readonly startedAt: number
-  readonly catchesTerm: boolean
+  readonly catchesSigterm: boolean
   readonly ignoresHup: boolean
 }
 

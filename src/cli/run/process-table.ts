@@ -6,7 +6,7 @@ import type { ProcessRow, ProcessTable } from './lineage.js'
 
 /** Bits in a mask of signals. */
 const hupBit = 1 << 0
-const termBit = 1 << 14
+const sigtermBit = 1 << 14
 const psWithinMs = 1_000
 /** /proc counts in ticks of this length, whatever the kernel's own are. */
 const msPerTick = 10
@@ -16,10 +16,10 @@ const lineBuffer = Buffer.alloc(2_048)
  * `marks` are the command's variables, as `NAME=value`. On Linux, `onlyPids` limits the table. It is empty if the
  * system does not tell.
  */
-export function processTable(marks: readonly string[], onlyPids?: readonly number[]): ProcessTable {
+export function processTable(commandVariables: readonly string[], onlyPids?: readonly number[]): ProcessTable {
   const hasCommandVariables = (pid: number): boolean => {
     const variables = variablesOf(pid)
-    return variables !== undefined && marks.every((variable) => variables.includes(variable))
+    return variables !== undefined && commandVariables.every((variable) => variables.includes(variable))
   }
   const hasVariables = (pid: number): boolean => variablesOf(pid)?.some((entry) => /^\w+=/.test(entry)) ?? true
   const found = process.platform === 'linux' ? rowsOfProc(onlyPids ?? runningPids()) : { rows: rowsOfPs() }
@@ -84,7 +84,7 @@ function parseStat(pid: number, stat: string): { readonly row: ProcessRow; reado
     session: field(6),
     name: stat.slice(stat.indexOf('(') + 1, stat.lastIndexOf(')')),
     startedAt: field(22) * msPerTick,
-    catchesTerm: (field(34) & termBit) !== 0,
+    catchesSigterm: (field(34) & sigtermBit) !== 0,
     ignoresHup: (field(33) & hupBit) !== 0,
   }
   return { row, isZombie }
@@ -110,7 +110,7 @@ export function rowsOfPs(onlyPid?: number): readonly ProcessRow[] {
     name,
     // biome-ignore lint/style/noRestrictedGlobals: it reads no clock
     startedAt: Date.parse(`${start} UTC`),
-    catchesTerm: false,
+    catchesSigterm: false,
     ignoresHup: true,
   }))
 }

@@ -81,7 +81,7 @@ export class Signals {
   }
 
   #received(signal: NodeJS.Signals): void {
-    // To a running command HUP may mean to read its files again.
+    // To a running command SIGHUP may mean to read its files again.
     const asksToEnd = isEndSignal(signal) && !(signal === 'SIGHUP' && this.#receiver !== undefined)
     const now = systemRuntime.monotonicNow()
     if (asksToEnd && !this.#endRequested.signal.aborted) {

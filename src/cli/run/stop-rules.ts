@@ -15,14 +15,14 @@ import {
 } from './lineage.js'
 
 /**
- * When a process gets TERM, once its parent has gone. `late` is at half the grace: the process may have had a signal
+ * When a process gets SIGTERM, once its parent has gone. `late` is at half the grace: the process may have had a signal
  * already, and many programs cut their cleanup short at a second one.
  */
-type TermTime = 'soon' | 'late' | 'sent'
+type SigtermTime = 'soon' | 'late' | 'sent'
 
 export interface Relative extends Pick<ProcessRow, 'id' | 'pid' | 'parent' | 'group'> {
-  readonly term: TermTime
-  /** The id of the nearest ancestor that had a handler for TERM, and so may pass the signal on. */
+  readonly sigterm: SigtermTime
+  /** The id of the nearest ancestor that had a handler for SIGTERM, and so may pass the signal on. */
   readonly handler: string | undefined
 }
 
@@ -63,13 +63,20 @@ export function updateFamily(before: Family, table: ProcessTable): Family {
   const relatives = new Map<number, Relative>()
   for (const row of found.values()) {
     const { id, pid, parent, group } = row
-    const { term = 'soon', handler: formerHandler } = known.get(id) ?? {}
-    const ownHandler = found.get(parent)?.catchesTerm ? found.get(parent)?.id : undefined
+    const { sigterm = 'soon', handler: formerHandler } = known.get(id) ?? {}
+    const ownHandler = found.get(parent)?.catchesSigterm ? found.get(parent)?.id : undefined
     const handler = ownHandler ?? relatives.get(parent)?.handler ?? formerHandler
     // An ancestor such as `timeout` signals a whole group. The parent of an adopted orphan is unknown.
     const mayHaveHadIt =
       ownHandler !== undefined || (handler !== undefined && group !== family.group) || adopted.has(row)
-    relatives.set(pid, { id, pid, parent, group, handler, term: term === 'soon' && mayHaveHadIt ? 'late' : term })
+    relatives.set(pid, {
+      id,
+      pid,
+      parent,
+      group,
+      handler,
+      sigterm: sigterm === 'soon' && mayHaveHadIt ? 'late' : sigterm,
+    })
   }
   const stillSpared = table.rows.filter(({ id }) => sparedIds.has(id))
   const spared = [...withDescendants(stillSpared, rows).values()].map(({ id }) => id)
@@ -78,17 +85,17 @@ export function updateFamily(before: Family, table: ProcessTable): Family {
 
 /** The family that `run` has seen just before it sends `signal` to the command. */
 export function beforeOwnSignal(family: Family, table: ProcessTable, signal: NodeJS.Signals): Family {
-  const getsTerm = ({ id }: Relative): boolean => signal === 'SIGTERM' && id === family.commandId
-  return withTerms(updateFamily(family, table), (relative) => (getsTerm(relative) ? 'sent' : relative.term))
+  const getsSigterm = ({ id }: Relative): boolean => signal === 'SIGTERM' && id === family.commandId
+  return withSigterms(updateFamily(family, table), (relative) => (getsSigterm(relative) ? 'sent' : relative.sigterm))
 }
 
 /** The family after the whole group has had `signal`. It has ended parents before any look, so new orphans count. */
 export function afterGroupSignal(family: Family, table: ProcessTable, signal: NodeJS.Signals): Family {
   // A process in another group has had the signal from systemd, but not from `kill` or a terminal.
-  const hadTerm = ({ group, term }: Relative): boolean =>
-    term === 'sent' || (signal === 'SIGTERM' && group === family.group)
-  return withTerms(updateFamily({ ...family, spared: freedApart(family, table) }, table), (relative) =>
-    hadTerm(relative) ? 'sent' : 'late',
+  const hadSigterm = ({ group, sigterm }: Relative): boolean =>
+    sigterm === 'sent' || (signal === 'SIGTERM' && group === family.group)
+  return withSigterms(updateFamily({ ...family, spared: freedApart(family, table) }, table), (relative) =>
+    hadSigterm(relative) ? 'sent' : 'late',
   )
 }
 
@@ -102,7 +109,9 @@ export function afterDeath(family: Family, table: ProcessTable, signal: NodeJS.S
   // A command such as `timeout` passes these on to its own process group, and then dies of them.
   const mayBePassedOn = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM'].includes(signal)
   const mayHaveHadIt = ({ group }: Relative): boolean => (group === family.group ? hadHangup : mayBePassedOn)
-  return withTerms(updateFamily({ ...family, spared }, table), (relative) => (mayHaveHadIt(relative) ? 'late' : 'soon'))
+  return withSigterms(updateFamily({ ...family, spared }, table), (relative) =>
+    mayHaveHadIt(relative) ? 'late' : 'soon',
+  )
 }
 
 /** The signals that are due, and the family once they are sent. A parent stops its children in its own order. */
@@ -115,12 +124,12 @@ export function dueSignals(
   if (now >= killAt) return { sendings: relatives.map(({ pid }) => ({ pid, signal: 'SIGKILL' })), family }
   const pids = new Set(relatives.map(({ pid }) => pid))
   const ids = new Set<string | undefined>(relatives.map(({ id }) => id))
-  // A live ancestor with a handler, such as an inner `mandate run`, may be about to send TERM itself.
-  const isDue = ({ parent, term, handler }: Relative): boolean =>
-    !pids.has(parent) && term !== 'sent' && (now >= lateAt || (term === 'soon' && !ids.has(handler)))
+  // A live ancestor with a handler, such as an inner `mandate run`, may be about to send SIGTERM itself.
+  const isDue = ({ parent, sigterm, handler }: Relative): boolean =>
+    !pids.has(parent) && sigterm !== 'sent' && (now >= lateAt || (sigterm === 'soon' && !ids.has(handler)))
   return {
     sendings: relatives.filter(isDue).map(({ pid }) => ({ pid, signal: 'SIGTERM' })),
-    family: withTerms(family, (relative) => (isDue(relative) ? 'sent' : relative.term)),
+    family: withSigterms(family, (relative) => (isDue(relative) ? 'sent' : relative.sigterm)),
   }
 }
 
@@ -143,6 +152,6 @@ function freedApart({ freed = [], session }: Family, { rows, hasCommandVariables
     .map(({ id }) => id)
 }
 
-function withTerms(family: Family, termOf: (relative: Relative) => TermTime): Family {
-  return { ...family, relatives: family.relatives.map((relative) => ({ ...relative, term: termOf(relative) })) }
+function withSigterms(family: Family, sigtermOf: (relative: Relative) => SigtermTime): Family {
+  return { ...family, relatives: family.relatives.map((relative) => ({ ...relative, sigterm: sigtermOf(relative) })) }
 }

@@ -34,14 +34,14 @@ interface Received {
   readonly at: number
 }
 
-/** A signal such as HUP that was passed on. If it ends the command, the stop spares the orphans from before. */
+/** A signal such as SIGHUP that was passed on. If it ends the command, the stop spares the orphans from before. */
 interface Reload extends Received {
   readonly family: Family
 }
 
 /** The command is killed up to this long before the end of the lease, because a busy machine kills late. */
 const longestMarginMs = 2_000
-/** Signals that ask a running command to end. The others, such as HUP, may ask it to read its files again. */
+/** Signals that ask a running command to end. The others, such as SIGHUP, may ask it to read its files again. */
 const stopSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGQUIT']
 
 /** Resolves when the command has ended. Each of its descendants has then ended too, or a warning has named it. */
@@ -58,12 +58,12 @@ export async function supervise(
     MANDATE_TOKEN: leadership.token.toString(),
     MANDATE_TERM: leadership.term.toString(),
   }
-  const marks = Object.entries(environment).map((entry) => entry.join('='))
+  const commandVariables = Object.entries(environment).map((entry) => entry.join('='))
   const { session = 0, group = 0 } = processRow(process.pid) ?? {}
   const unborn: Family = { session, group, leadsGroup: group === process.pid, relatives: [] }
   // Nobody renews the lease of a dead `run`, so the grace of a loss applies.
   const watchdog = new Watchdog(supervision.grace.onLossMs, supervision.isSilent)
-  const descendants = new Descendants({ marks, family: unborn }, (state) => watchdog.tell(state))
+  const descendants = new Descendants({ commandVariables, family: unborn }, (state) => watchdog.tell(state))
   const lookout = new Lookout((pids) => descendants.track(pids))
   const startedAt = systemRuntime.monotonicNow()
   let end: CommandEnd
@@ -139,7 +139,7 @@ async function untilEnded(
       reloads.set(signal, { signal, at, family: descendants.look() })
       command.send(signal)
     }
-    // Only TERM surely asks a command to end.
+    // Only SIGTERM surely asks a command to end.
     if (signal === 'SIGTERM') killWithin(grace.onRequestMs)
   })
   const over = new AbortController()
@@ -167,7 +167,7 @@ async function untilEnded(
   }
 }
 
-/** Whether the signal has ended the command: directly, or through a trap such as `trap 'exit 1' HUP`. */
+/** Whether the signal has ended the command: directly, or through a trap such as `trap 'exit 1' SIGHUP`. */
 function hasEnded({ signal, at }: Received, status: ExitStatus, { onRequestMs }: Grace): boolean {
   return status === signal || (status !== exitCodes.ok && systemRuntime.monotonicNow() - at < onRequestMs)
 }

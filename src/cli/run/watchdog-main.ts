@@ -7,13 +7,13 @@ import { exitCodes } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
 import { endProcess } from '../process-end.js'
 import { Descendants } from './descendants.js'
-import type { Orders } from './watchdog.js'
+import { decodeOrders, type Orders } from './orders.js'
 
-/** systemd sends TERM to all processes within this time after `run` has died. The command must not get a second one. */
+/** systemd sends SIGTERM to all processes within this time after `run` has died. The command must not get a second one. */
 const supervisorMs = 200
 
 const input = await text(process.stdin)
-if (input !== '') await obey(JSON.parse(input))
+if (input !== '') await obey(decodeOrders(input))
 await endProcess(exitCodes.ok)
 
 async function obey({ state, graceMs }: Orders): Promise<void> {

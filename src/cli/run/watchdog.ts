@@ -13,14 +13,9 @@ import { fileURLToPath } from 'node:url'
 import { orUndefined } from '../../base/thrown.js'
 import type { StopState } from './descendants.js'
 import { pidOf } from './lineage.js'
+import { encodeOrders } from './orders.js'
 
-/** The input of `watchdog-main.ts`. */
-export interface Orders {
-  readonly state: StopState
-  readonly graceMs: number
-}
-
-/** TERM does end the watchdog: a supervisor that sends TERM to each process, as systemd does, stops the command too. */
+/** SIGTERM does end the watchdog: a supervisor that sends SIGTERM to each process, as systemd does, stops the command too. */
 const script = `trap '' HUP INT QUIT USR1 USR2 PIPE
 while IFS=';' read -r one two three; do pids=$one spared=$two orders=$three; done
 printf %s "$orders" | "$WATCHDOG_RUNTIME" "$WATCHDOG_PROGRAM" && exit
@@ -58,7 +53,7 @@ export class Watchdog {
     const commandPids = commandId === undefined ? [] : [pidOf(commandId)]
     const pids = new Set([...(state.reached ?? commandPids), ...relatives.map(({ pid }) => pid)])
     const spared = seen.map(pidOf).filter((pid) => !pids.has(pid))
-    const orders = JSON.stringify({ state, graceMs: this.#graceMs } satisfies Orders)
+    const orders = encodeOrders({ state, graceMs: this.#graceMs })
     const line = [[...pids].join(' '), spared.join(' '), orders].join(';')
     if (line !== this.#lastLine) this.#shell?.stdin?.write(`${line}\n`)
     this.#lastLine = line
