@@ -645,7 +645,7 @@ describe('questions', () => {
     await runtime.advance(5_000)
     expect(connection.of('DescribeTransactions')[1]?.request).toMatchObject({ transactionalIds: ['d'] })
     const kindsOf = [...(asked.now().value ?? [])].map(([id, { kind }]) => `${id} ${kind}`)
-    expect(kindsOf).toEqual(['a answered', 'b forbidden', 'c absent', 'd unanswered'])
+    expect(kindsOf).toEqual(['a responded', 'b forbidden', 'c absent', 'd no-response'])
   })
 
   const batch = (baseOffset: bigint, maxTimestamp: bigint): FetchedBatch => ({
