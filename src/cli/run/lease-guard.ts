@@ -1,7 +1,8 @@
 /**
  * Decides when the command of `run` must end because its lease may expire.
  *
- * The command gets SIGTERM so early that it has its whole grace before another member may lead. `run` sends the signals.
+ * The command gets SIGTERM so early that it has its whole grace before another member may lead. `run` sends the
+ * signals.
  */
 import { linkedSignal } from '../../base/linked-signal.js'
 import { type Runtime, sleep, waitAtMost } from '../../base/runtime.js'

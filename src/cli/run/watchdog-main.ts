@@ -9,7 +9,7 @@ import { endProcess } from '../process-end.js'
 import { Descendants } from './descendants.js'
 import { decodeOrders, type Orders } from './orders.js'
 
-/** systemd sends SIGTERM to all processes within this time after `run` has died. The command must not get a second one. */
+/** systemd sends SIGTERM to all processes within this time after `run` has died. The command must not get it twice. */
 const supervisorMs = 200
 
 const input = await text(process.stdin)

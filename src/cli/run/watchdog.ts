@@ -15,7 +15,9 @@ import type { StopState } from './descendants.js'
 import { pidOf } from './lineage.js'
 import { encodeOrders } from './orders.js'
 
-/** SIGTERM does end the watchdog: a supervisor that sends SIGTERM to each process, as systemd does, stops the command too. */
+/**
+ * SIGTERM does end the watchdog: a supervisor that sends it to each process, as systemd does, stops the command too.
+ */
 const script = `trap '' HUP INT QUIT USR1 USR2 PIPE
 while IFS=';' read -r one two three; do pids=$one spared=$two orders=$three; done
 printf %s "$orders" | "$WATCHDOG_RUNTIME" "$WATCHDOG_PROGRAM" && exit
