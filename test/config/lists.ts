@@ -38,6 +38,10 @@ export const gate: readonly string[] = [
   'test/producer/limits.live.test.ts',
   // A stall of Kafka does not fill a member's heap.
   'test/fleet/stall/gate.live.test.ts',
+  // A request reaches its entity's owner, and the response comes back whole.
+  'test/fleet/routing/relay.process.test.ts',
+  'test/fleet/routing/routes.process.test.ts',
+  'test/fleet/routing/upgrade.process.test.ts',
   // The election on real Kafka.
   'test/system/terms/succession.live.test.ts',
   'test/system/terms/epochs.live.test.ts',

@@ -185,3 +185,18 @@ describe("after the broker's clock was a day ahead", () => {
     expect([await once({ clockSetBack: 'run' }), await once({ clockSetBack: 'run' })]).toEqual([true, false])
   })
 })
+
+test('a job does not begin under an expired lease, if the process stood still after its run was recorded', async () => {
+  const leaseMs = 30_000
+  const standStill = (fields: object): void => {
+    if ('outcome' in fields && fields.outcome === 'running') clock.leap(leaseMs)
+  }
+  const logger = { ...warningsTo(warnings), info: standStill, debug: standStill }
+  const { client } = startProcess('a', { logger, leaseMs })
+  const leadership = await clock.settle(client.acquire('job'))
+  const job = async (): Promise<void> => void ran.push(`${leadership.remainingMs()} ms left`)
+  await expect(clock.settle(client.runOncePer(leadership, minute, job))).rejects.toMatchObject({
+    code: 'LEASE_EXPIRED',
+  })
+  expect(ran).toEqual([])
+})
