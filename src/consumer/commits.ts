@@ -1,5 +1,5 @@
 /**
- * Follows the sends of one leader or shard that carry offsets: adds to them what its loops know, and reports the
+ * Tracks the sends of one leader or shard that carry offsets: adds to them what its loops know, and reports the
  * outcome.
  */
 

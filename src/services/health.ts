@@ -166,7 +166,7 @@ export const longestPauseMs = 5_000
 
 export class HealthRegistry {
   readonly #runtime: Runtime
-  /** The longest time that the follower of a healthy partition may go without an answer. */
+  /** The longest time that the tailer of a healthy partition may go without an answer. */
   readonly #longestSilenceMs: number
   readonly #entries = new Map<Role, TrackedRole>()
   /** How many calls of `lead` there are for a role. */

@@ -65,7 +65,7 @@ export interface Services {
   readonly firstReads: FirstReads
   /** The log of the coordination topic, found, made and checked at first use. */
   log(deadline: Deadline): Promise<CoordinationLog>
-  /** Finds a topic, creates it if the spec says so, checks it, and returns a follower that closes with the client. */
+  /** Finds a topic, creates it if the spec says so, checks it, and returns a tailer that closes with the client. */
   tail(spec: TopicSpec, channel: ChannelName, deadline: Deadline, needs?: RecordParts): Promise<Tailer>
   /** The cluster's `transaction.version`, asked for until the deadline. */
   transactionVersion(deadline: Deadline): Promise<number>
@@ -135,7 +135,7 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
   const { metadata, coordinators, epochBumps } = cluster
   const memory = emptyRoleMemory()
   const tailers = new Set<Tailer>()
-  /** By topic, so that several followers of one topic warn once. */
+  /** By topic, so that several tailers of one topic warn once. */
   const absentReplicas = new Map<string, AbsentReplicas>()
   const firstReads = new FirstReads(runtime, (progress) => diagnostics.emit('reading', progress), cluster)
 

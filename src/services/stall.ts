@@ -71,7 +71,7 @@ export class Stall {
 
   end(wait: KafkaWait, hasSucceeded: boolean): void {
     this.#waits[wait] -= 1
-    // While a follower is frozen, loads succeed and commits do not.
+    // While a follower replica is frozen, loads succeed and commits do not.
     if (!hasSucceeded || (wait === 'load' && this.#waits.commit > 0)) return
     const { now } = this.#clock
     const ms = now - this.#since

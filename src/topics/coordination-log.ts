@@ -2,7 +2,8 @@
  * The coordination topic as this process knows it: the state of each role, kept up to date, and listeners to its
  * changes.
  *
- * The follower brings records; `election/role-state.ts` makes a role's state of them. Nothing is decided here.
+ * The tailer delivers the records, and `election/role-state.ts` folds them into a role's state. Nothing is decided
+ * here.
  */
 import { type CoordinationError, coordinationError } from '../base/errors.js'
 import { withSignal } from '../base/linked-signal.js'
@@ -162,14 +163,14 @@ export class CoordinationLog {
     if (this.#topicChange !== undefined) throw this.#topicChange
   }
 
-  /** Follows the role's partition, asks for its end now, and resolves when that was read. */
+  /** Tails the role's partition, asks for its end now, and resolves when that was read. */
   async readToEnd(role: Role, deadline: Deadline): Promise<EndReached> {
     this.throwIfTopicChanged()
     return await this.#readToEnd(this.partitionOf(role), deadline)
   }
 
   /**
-   * Resolves when the role's partition, which is followed, was read up to the record at `offset`, whether or not that
+   * Resolves when the tailer has read the role's partition up to the record at `offset`, whether or not that
    * is committed.
    */
   async readTo(role: Role, offset: bigint, deadline: Deadline): Promise<void> {
@@ -179,7 +180,7 @@ export class CoordinationLog {
   }
 
   /**
-   * Follows the partitions of the roles, or all (undefined), asks for their ends now, and resolves when all were read.
+   * Tails the partitions of the roles, or all (undefined), asks for their ends now, and resolves when all were read.
    */
   async readAllToEnd(roles: Iterable<Role> | undefined, deadline: Deadline): Promise<void> {
     this.throwIfTopicChanged()
@@ -199,7 +200,7 @@ export class CoordinationLog {
     await this.#readEachToEnd([...Array(this.partitions).keys()].filter(isUnread), deadline)
   }
 
-  /** The roles of which the followed partitions hold anything. */
+  /** The roles that have any record in the tailed partitions. */
   knownRoles(): readonly Role[] {
     return [...this.#folds.values()].flatMap(({ roles, before }) => [...(before ?? roles).keys()])
   }
@@ -274,7 +275,7 @@ export class CoordinationLog {
     }
   }
 
-  /** Calls `listener` as `listen` does, for every role of the followed partitions. */
+  /** Calls `listener` as `listen` does, for every role of the tailed partitions. */
   listenToAll(listener: LogListener): () => void {
     this.#listenersToAll.add(listener)
     if (listener.mayLag !== true) this.#urgentCount += 1

@@ -1,5 +1,5 @@
 /**
- * Follows the partitions of the notes topic that a client has asked for. It writes nothing, and sends no request before
+ * Tails the partitions of the notes topic that a client has asked for. It writes nothing, and sends no request before
  * its first use.
  */
 import type { CoordinationError } from '../base/errors.js'
@@ -59,7 +59,7 @@ export class NotesLog {
     return () => void this.#listeners.delete(listener)
   }
 
-  /** Follows the role's partition. Makes the topic if it is missing and `createTopic` allows that. */
+  /** Tails the role's partition. Makes the topic if it is missing and `createTopic` allows that. */
   async open(role: Role, signal: AbortSignal): Promise<NotesTable> {
     return this.#tableOf(await this.#topic.create(signal), partitionOf(role))
   }

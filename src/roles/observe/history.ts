@@ -1,7 +1,7 @@
 /**
  * Reads the earlier terms of a role that the log still has records of.
  *
- * The state that the follower keeps has the newest lease alone, so the role's partition is read from the start again.
+ * The tailed state has only the newest lease, so the role's partition is read from the start again.
  * It must not write.
  */
 import { isCoordinationError, retriableError } from '../../base/errors.js'

@@ -1,7 +1,7 @@
 /**
  * The iterator of `CoordinationClient.watch`: the first state of each role, then each change of holder, state or term.
  *
- * It follows the coordination log. After the first pass it looks up only leases under a new producer id (I7, proven
+ * It tails the coordination log. After the first pass it looks up only leases under a new producer id (I7, proven
  * lease). For each role it keeps the newest change alone, so a slow reader needs no more memory. It must not write.
  */
 

@@ -1,4 +1,4 @@
-/** The Fetch requests that a follower sends to one broker, one at a time, and the rests between them. */
+/** The Fetch requests that a tailer sends to one broker, one at a time, and the rests between them. */
 
 import type { ApiResponse, Node } from '../../kafka/requests/api-table.js'
 import type { Cluster } from '../../kafka/requests/cluster.js'
@@ -26,7 +26,7 @@ const partsFetchBytes = 8 * fetchBytes
 
 export interface PollOptions {
   readonly topic: string
-  /** The channel of the long polls, which no other follower of the connection may use; default `poll`. */
+  /** The channel of the long polls, which no other tailer of the connection may use; default `poll`. */
   readonly channel?: ChannelName
   /** A partition that is silent or lags for longer than this may have missed tombstones and is read again. */
   readonly longestSilenceMs: number
@@ -36,7 +36,7 @@ export interface PollOptions {
 
 export class LongPoll {
   readonly node: Node
-  /** Partition -> offset asked for in the Fetch in flight; undefined between two. The follower sets it. */
+  /** Partition -> offset asked for in the Fetch in flight; undefined between two requests. The tailer sets it. */
   asked: ReadonlyMap<number, bigint> | undefined
   readonly #cluster: Cluster
   readonly #options: PollOptions

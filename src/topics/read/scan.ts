@@ -1,7 +1,7 @@
 /**
  * Reads a partition once, from its first record to its end, to check or list what it holds.
  *
- * Unlike the follower it also reads a topic with wrong settings. It uses the `work` channel, in steps small enough for
+ * Unlike the tailer it also reads a topic with wrong settings. It uses the `work` channel, in steps small enough for
  * the other requests there.
  */
 import { type CoordinationError, isCoordinationError, thrownMessage } from '../../base/errors.js'

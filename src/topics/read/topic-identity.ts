@@ -112,7 +112,7 @@ export class TopicIdentityCheck {
       const lookup = await this.#cluster.metadata.fetchMetadata(this.#options.topic, this.#cluster.deadline(1))
       if (lookup.kind === 'found' && !this.#isStopped) this.#options.checked?.(lookup.topic)
     } catch (error) {
-      // No answer is no change. The follower reports errors of the cluster.
+      // A failed lookup does not count as a change. The tailer reports errors of the cluster.
       if (!(error instanceof RequestFailure) && !isCoordinationError(error)) throw error
     }
     const isSame = this.isSame()

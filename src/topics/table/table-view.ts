@@ -2,7 +2,7 @@
  * The view of one partition of a compacted topic, as this process has read it. Notes, fleets and the lease store use
  * it.
  *
- * When the follower reads the partition again from its start, the records go into a new view. Readers keep the old one
+ * When the tailer reads the partition again from its start, the records go into a new view. Readers keep the old one
  * until the new one has reached the end, so they never see a part of the log as the whole.
  */
 import type { CoordinationError } from '../../base/errors.js'
