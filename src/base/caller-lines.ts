@@ -1,5 +1,5 @@
 /**
- * Gives the errors of public calls the lines of the program that called. An error that is made when a broker answers
+ * Gives the errors of public calls the lines of the program that called. An error that is made when a broker responds
  * has a stack that begins in the socket, so it names no line of that program.
  */
 import { CoordinationError, isCoordinationError } from './errors.js'

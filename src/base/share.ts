@@ -2,7 +2,7 @@
  * The fair share names the owner that each shard of a set should have. A pure function, which every member computes
  * from its own view.
  *
- * Members carry out their parts at different times. So the answer stays the same when any of its moves have been made.
+ * Members carry out their parts at different times. So the result stays the same when any of its moves have been made.
  */
 
 /** A member that takes shards. */

@@ -60,7 +60,7 @@ export interface ClientInternals {
   readonly closing: AbortSignal
   /** Campaigns for the role until it is won. Throws as `CoordinationClient.acquire`. */
   acquire(role: Role, signal: AbortSignal): Promise<Leadership>
-  /** Answers a question within the caller's time, as `describe` does. `what` names the call in the error. */
+  /** Runs a query within the caller's time, as `describe` does. `what` names the call in the error. */
   ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T>
   /** Lets `close` await `closer` before it resigns any role. Returns how to undo that. */
   onClose(closer: Closer): () => void

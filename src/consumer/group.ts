@@ -41,7 +41,7 @@ export class Group {
   #warn: ((text: string) => void) | undefined
   readonly #reserved = new Map<string, { readonly isFirstStart: boolean }>()
   // The offset lookup that will be sent next. All readers that ask before it is sent share it. A reader never uses a
-  // lookup already in flight, because that may have been answered before its predecessor last committed.
+  // lookup already in flight, because the broker may have responded to it before its predecessor last committed.
   #nextRequest: { readonly partitions: Map<string, Set<number>>; readonly state: Promise<GroupSnapshot> } | undefined
   #lastRequest: Promise<unknown> = Promise.resolve()
   #mayForget: Promise<boolean> | undefined
@@ -95,7 +95,7 @@ export class Group {
   ): Promise<readonly GroupOffset[]> {
     const { runtime } = this.#cluster
     const { topic } = source
-    // A decided offset is kept, because busy partitions may never all be decided in one answer.
+    // A decided offset is kept, because busy partitions may never all be decided in one response.
     const decided: GroupOffset[] = []
     let open = partitions
     for (let attempt = 0; ; attempt++) {
@@ -121,7 +121,7 @@ export class Group {
   }
 
   /**
-   * Whether the coordinator may answer an older offset than the last committed one, as Kafka before 4.0 does after a
+   * Whether the coordinator may return an older offset than the last committed one, as Kafka before 4.0 does after a
    * deposed leader's late TxnOffsetCommit. EndTxn 5 and `transaction.version` came with 4.0.
    */
   mayForgetOffsets(): Promise<boolean> {
@@ -192,7 +192,7 @@ export class Group {
   }
 
   /**
-   * Waiting would not help: a share group (KIP-932) answers that it has no offsets and takes none, also without
+   * Waiting would not help: a share group (KIP-932) responds that it has no offsets and takes none, also without
    * members.
    */
   async #refuseShareGroup(): Promise<void> {

@@ -2,7 +2,7 @@
  * Compares a lookup with the log: a challenger may mint when the coordinator knows no more than the log shows (I10,
  * fresh knowledge).
  *
- * A lookup is the answer to a DescribeTransactions of the role, sent after the log was read. It prevents needless
+ * A lookup is the response to a DescribeTransactions of the role, sent after the log was read. It prevents needless
  * take-overs; safety does not rest on it (I1, newest epoch).
  */
 import { expiryOf, type LeaseEntry, type ProducerIdAndEpoch } from './lease-entry.js'

@@ -55,7 +55,8 @@ export function lossSeen(state: RoleState, held: HeldTerm): LossSeen | undefined
         successor: kind === 'lease' ? { member: lease.member, token: lease.token, term: lease.term } : undefined,
       }
     }
-    // A renewal may be read here before its answer is: it covers what lies below it.
+    // The tailer may read a renewal before the broker's response to it arrives. That renewal covers the records below
+    // it.
     if (lease.kind === 'lease' && lease.token.equals(held.token)) ownOffset = lease.offset
     else isDisturbed = true
   }

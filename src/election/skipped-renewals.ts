@@ -16,7 +16,7 @@ interface RenewalRun {
 
 /**
  * Applies all records but the renewals between the first and the last of a run. Records of one key keep their order.
- * `apply` answers whether the record is a lease in which nothing is wrong, so that a run may begin with it.
+ * `apply` returns whether the record is a lease in which nothing is wrong, so that a run may begin with it.
  */
 export function applyRuns(records: Iterable<LogRecord>, apply: (record: LogRecord) => boolean): void {
   /** By the hash of the key. A record of another key with the same hash ends the run, as any other record does. */

@@ -10,11 +10,11 @@ import type { Lookup } from './lookup.js'
 
 /** What a challenger remembers of the lookups that showed a stranger. Forget it when a lookup shows none. */
 export interface StrangerMemory {
-  /** Monotonic ms of the first answer that showed any stranger. */
+  /** Monotonic ms of the first response that showed any stranger. */
   readonly since: number
   /** -1 and -1 when the coordinator did not know the id. */
   readonly idAndEpoch: ProducerIdAndEpoch
-  /** Monotonic ms of the first of the consecutive answers that showed this pair. */
+  /** Monotonic ms of the first of the consecutive responses that showed this pair. */
   readonly stoodSince: number
   /** Whether the latest lookup came at least one second after that; it counts once the log was read again. */
   readonly stoodLongEnough: boolean
@@ -31,7 +31,7 @@ export interface StrangerJudgement {
 const standMs = 1000
 
 /**
- * What to do about `lookup`, asked in the tick of its answer. The caller must have read the log to its end since the
+ * What to do about `lookup`, asked in the tick of its response. The caller must have read the log to its end since the
  * previous lookup. Otherwise the stranger's lease could be in the log, unread.
  *
  * `mint` when the same pair was in two earlier lookups at least 1 s apart, the log was read to its end after each,

@@ -27,8 +27,8 @@ export function renewalReserveMs({ leaseMs, renewIntervalMs }: LeasePolicy): num
 }
 
 /**
- * How long a leader's request may take if the broker answers only once the replicas have it. By default long enough for
- * Kafka to go on without a broker that crashed, and short enough that a second renewal fits into the lease after a
+ * How long a leader's request may take if the broker responds only once the replicas have it. By default long enough
+ * for Kafka to go on without a broker that crashed, and short enough that a second renewal fits into the lease after a
  * first that failed.
  */
 export function replicationTimeoutMs(settings: Settings, { leaseMs }: LeasePolicy): number {
@@ -39,7 +39,7 @@ export function replicationTimeoutMs(settings: Settings, { leaseMs }: LeasePolic
 }
 
 /**
- * How long the end of a leader's transaction may take. An answer that is given up ends the term (I9, unknown outcome),
+ * How long the end of a leader's transaction may take. Giving up on the response ends the term (I9, unknown outcome),
  * so it makes no sense to leave time for a second try.
  */
 export function endTimeoutMs({ requestTimeoutMs, requestTimeoutIsFixed }: Settings): number {

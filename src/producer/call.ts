@@ -40,7 +40,7 @@ export type Positions = readonly RecordPosition[]
 export interface Caller {
   /** Only the sends of a role get a second try. */
   readonly secondTry?: SecondTry
-  /** The broker has appended the records. Their commit is not answered yet, and may never be. */
+  /** The broker has appended the records. Their commit is not confirmed yet, and may never be. */
   appended?(call: Call, positions: Positions): void
   committed(call: Call, positions: Positions): void
   /** A caller that wants to repeat the call must `keep` it before it returns. */

@@ -42,7 +42,7 @@ export async function shareTransaction(
   return shared
 }
 
-/** Each topic is asked for once, also where the answer is an error. The result throws that error. */
+/** Each topic is asked for once, also where the response is an error. The result throws that error. */
 async function askEach<T>(
   sends: readonly PreparedSend[],
   ask: (topic: string, atLeast: number) => Promise<T>,

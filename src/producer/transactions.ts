@@ -1,7 +1,7 @@
 /**
  * The transactions of one term: each is filled by its caller, then committed, or aborted where anything failed.
  *
- * A commit is reported only when the broker has answered it (I2, confirmed commit), and an answer that was lost ends
+ * A commit is reported only when the broker has confirmed it (I2, confirmed commit), and a response that was lost ends
  * the term (I9, unknown outcome). One transaction at a time: the producer's lane sees to it.
  */
 import { coordinationError, isPermanent, withBrokerAdvice } from '../base/errors.js'
@@ -244,7 +244,7 @@ export class Transactions {
     return { topic: settings.topic, partition: this.#partition, records: [record] }
   }
 
-  /** The deadline of EndTxn, which is later than that of other requests: giving up on its answer ends the term. */
+  /** The deadline of EndTxn, which is later than that of other requests: giving up on its response ends the term. */
   #endDeadline(isRenewal: boolean): Deadline {
     const timeoutMs = endTimeoutMs(this.#services.settings)
     return {

@@ -2,7 +2,7 @@
  * A cluster connection that refuses requests once it is closed, so that no flow outlives its client: `CLOSED` is never
  * repeated.
  *
- * It also reports which requests got an answer, and how soon. It must not repeat or change a request.
+ * It also reports which requests got a response, and how soon. It must not repeat or change a request.
  */
 import { coordinationError } from '../base/errors.js'
 import type { Node } from '../kafka/requests/api-table.js'
@@ -15,7 +15,7 @@ export interface RequestObserver {
   inPlaceOfSeed(): Node | undefined
   sent(to: Node | 'seed', channel: ChannelName, api: string): void
   responded(by: Node | 'seed', clusterId: string | null): void
-  /** The broker cannot be reached or did not answer in time. */
+  /** The broker cannot be reached or did not respond in time. */
   silent(broker: Node | 'seed', failure: RequestFailure, channel: ChannelName): void
 }
 

@@ -114,7 +114,7 @@ export interface TermHealth {
 
 /** What a standby has heard of its role. */
 export interface Heard {
-  /** When the role's partition answered last, in monotonic ms. */
+  /** When the last response for the role's partition arrived, in monotonic ms. */
   at(): number | undefined
   /** The member that the newest lease names, while the lease may last. */
   holder(): MemberId | undefined
@@ -166,7 +166,7 @@ export const longestPauseMs = 5_000
 
 export class HealthRegistry {
   readonly #runtime: Runtime
-  /** The longest time that the tailer of a healthy partition may go without an answer. */
+  /** The longest time that the tailer of a healthy partition may go without a response. */
   readonly #longestSilenceMs: number
   readonly #entries = new Map<Role, TrackedRole>()
   /** How many calls of `lead` there are for a role. */

@@ -1,6 +1,6 @@
 /**
- * Remembers why requests to the cluster fail: as the cause of calls that get no answer in time, and to alert a program
- * that has waited for some seconds. A cluster that responds slowly is reported as slow, and not as silent.
+ * Remembers why requests to the cluster fail: as the cause of calls that get no response in time, and to alert a
+ * program that has waited for some seconds. A cluster that responds slowly is reported as slow, and not as silent.
  */
 import { advertisedHint, brokerName } from '../base/broker-list.js'
 import { isCoordinationError } from '../base/errors.js'
@@ -32,11 +32,11 @@ export class RequestFailures {
   #failingSince: number | undefined
   /** The names of the brokers whose requests have failed since `#failingSince`. */
   readonly #failing = new Set<string>()
-  /** Whether an address in the user's list has answered since then, so that a part of the cluster is up. */
+  /** Whether an address in the user's list has responded since then, so that a part of the cluster is up. */
   #hasSeedResponded = false
   #hasAlerted = false
   #waitingSince: number | undefined
-  /** The first advertised address that was asked; null once any has answered. */
+  /** The first advertised address that was asked; null once any has responded. */
   #unreached: Node | null | undefined
 
   constructor(runtime: Runtime, diagnostics: Diagnostics, pace: Pace) {
@@ -69,7 +69,7 @@ export class RequestFailures {
       error.message += `; ${brokerName(this.#unreached)} has not responded${advertisedHint}`
   }
 
-  /** No advertised address has answered for some seconds, and the program was alerted. */
+  /** No advertised address has responded for some seconds, and the program was alerted. */
   get isClusterSilent(): boolean {
     return this.#hasAlerted
   }
@@ -86,7 +86,7 @@ export class RequestFailures {
     if (api !== 'Fetch') this.#waitingSince ??= this.#runtime.monotonicNow()
   }
 
-  /** A request got no answer. */
+  /** A request got no response. */
   trackFailure(to: Node | 'seed', error: Error): void {
     const now = this.#runtime.monotonicNow()
     this.#last = { error, at: now }
@@ -120,7 +120,7 @@ export class RequestFailures {
   }
 
   /**
-   * A broker answered. An answer to the address in the user's list clears no broker's failure: the addresses that
+   * A broker responded. A response to the address in the user's list clears no broker's failure: the addresses that
    * brokers advertise may still be wrong.
    */
   trackResponse(from: Node | 'seed'): void {

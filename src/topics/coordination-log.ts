@@ -153,7 +153,7 @@ export class CoordinationLog {
     return this.#tailer.lastErrorAt(this.partitionOf(role))
   }
 
-  /** Monotonic instant of the last good answer of the role's partition. */
+  /** Monotonic instant of the last good response of the role's partition. */
   lastResponseAt(role: Role): number | undefined {
     return this.#tailer.lastResponseAt(this.partitionOf(role))
   }

@@ -21,7 +21,8 @@ import { isOtherTopic } from './log-change.js'
 import type { ReadBudget } from './read-budget.js'
 
 /**
- * `isIdle`: the answer has no batch up to and including this partition, so its emptiness is not due to the size limits.
+ * `isIdle`: the response has no batch up to and including this partition, so its emptiness is not due to the size
+ * limits.
  */
 type OnPartitionResponse = (partition: CommittedPartition, isIdle: boolean) => void
 
@@ -35,11 +36,11 @@ interface Polled {
    * only a buffer that is in every Fetch sees the errors between the deletion of its topic and the making of a new one.
    */
   seenAt: number
-  /** No batch has been taken since the buffer was added, or since a long gap between two answers. */
+  /** No batch has been taken since the buffer was added, or since a long gap between two responses. */
   isAfterBreak: boolean
-  /** The buffer is behind, but the broker answers without waiting for its records: over a quota, or before a gap. */
+  /** The buffer is behind, but the broker responds without waiting for its records: over a quota, or before a gap. */
   isDeclined: boolean
-  /** Monotonic ms of the last answer, if that left the buffer at the last stable offset or declined. */
+  /** Monotonic ms of the last response, if that left the buffer at the last stable offset or declined. */
   idleAt: number | undefined
 }
 
@@ -61,7 +62,7 @@ export class BrokerPoll {
   readonly #cluster: Cluster
   readonly #node: Node
   readonly #budget: ReadBudget
-  // The buffers, in the order in which the next Fetch lists them. The broker fills its answer in that order until it
+  // The buffers, in the order in which the next Fetch lists them. The broker fills its response in that order until it
   // reaches `maxBytes`. A buffer that got records moves to the end, so that a busy partition cannot starve the others.
   readonly #polled = new Set<Polled>()
   #changedAt = 0
@@ -76,7 +77,7 @@ export class BrokerPoll {
 
   /**
    * Keeps fetching into the buffer until the broker reports an error or a truncated log for it, or the topic turns out
-   * to be another one. Resolves with that answer.
+   * to be another one. Resolves with that response.
    *
    * @throws the abort reason of `buffer.source.signal`; the error of a failed request.
    */
@@ -165,7 +166,7 @@ export class BrokerPoll {
       const respondedAt = runtime.monotonicNow()
       await this.#refreshTopicIds(wanted.values(), respondedAt)
       await this.#checkLandmarks(wanted, topics)
-      // An empty answer that is no timeout of a remote read would come again at once, so the next Fetch must wait.
+      // An empty response that is no timeout of a remote read would come again at once, so the next Fetch must wait.
       const isDeclined = (isLongPoll || respondedAt - now < remoteReadMs) && topics.every(hasNothing)
       let firstBehind: Polled | undefined
       // Busy buffers move to the end of the request, so they cannot keep a quiet one from ever being idle.

@@ -1,4 +1,4 @@
-/** Drops aborted batches and transaction markers, which brokers include even in a read-committed Fetch answer. */
+/** Drops aborted batches and transaction markers, which brokers include even in a read-committed Fetch response. */
 import type { CommittedPartition } from '../../kafka/requests/api-table.js'
 import type { EncodedBatch } from '../../kafka/requests/record-types.js'
 

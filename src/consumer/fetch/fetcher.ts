@@ -35,7 +35,7 @@ export class Fetcher {
   readonly #warn: (text: string) => void
   readonly #polls = new Map<string, BrokerPoll>()
   readonly #probing = new Set<FetchBuffer>()
-  /** The start of the leader's local log, as last asked. An empty answer below it needs no further question. */
+  /** The start of the leader's local log, as last looked up. An empty response below it needs no further lookup. */
   readonly #localStarts = new WeakMap<FetchBuffer, bigint>()
   /** Partitions and offsets whose gap was warned of, because each `table` would meet it again. */
   readonly #warnedGaps = new Map<string, bigint>()
@@ -62,14 +62,14 @@ export class Fetcher {
       const isNewTopic = isOtherTopic(buffer.fetchFrom.topicId, topicIdOf(this.#cluster, source.topic))
       if (isNewTopic || refusal !== undefined) await this.checkPosition(buffer, refusal, onJump)
       this.#localStarts.delete(buffer)
-      // A full buffer gets no answer that would clear an earlier report.
+      // A full buffer stops fetching, so no response would clear an earlier report.
       if (buffer.isFull) source.reportStall(undefined)
       try {
         refusal = await this.#pollAt(node).fill(buffer, leaderEpoch, (response, isIdle) => {
           attempt = 0
           const lacksRecords = response.batches.length === 0 && buffer.fetchFrom.offset < response.lastStableOffset
           if (buffer.isFull || !lacksRecords) source.reportStall(this.#openTransactionIn(response, buffer))
-          // An answer that other partitions have filled neither begins a stall nor ends one.
+          // If other partitions have filled the response, it neither begins a stall nor ends one.
           else if (isIdle) {
             source.reportStall(withheld(source))
             void this.#stepOverGap(buffer, response)
@@ -113,7 +113,7 @@ export class Fetcher {
 
   /**
    * Compaction can remove the last batches of a log, and a reading up to its end would then wait for ever. An empty
-   * answer alone does not prove that (I12, complete read): see `nextBatchAt`.
+   * response alone does not prove that (I12, complete read): see `nextBatchAt`.
    */
   async #stepOverGap(buffer: FetchBuffer, { lastStableOffset }: CommittedPartition): Promise<void> {
     const { fetchFrom, source } = buffer
@@ -133,7 +133,7 @@ export class Fetcher {
       buffer.skipGap(lastStableOffset)
       source.reportStall(undefined)
     } catch {
-      // The next empty answer tries again.
+      // Try again after the next empty response.
     } finally {
       this.#probing.delete(buffer)
     }
@@ -152,7 +152,7 @@ export class Fetcher {
     { fetchFrom, isFull, source }: FetchBuffer,
   ): StallCause | undefined {
     // A reader is stalled if it has reached an open transaction. A full buffer is never reported: it stops fetching, so
-    // no later answer would clear the report when the transaction ends.
+    // no later response would clear the report when the transaction ends.
     if (isFull || fetchFrom.offset < lastStableOffset || lastStableOffset >= highWatermark) return undefined
     return {
       reason: 'open-transaction',

@@ -2,8 +2,8 @@
  * Decides how far to read a compacted log so that no key is missed. Pure.
  *
  * A *hole* is an offset whose record the cleaner has removed. The newer record of that key may lie behind the end that
- * the reader asked for, but it lies below the last stable offset of the answer that showed the hole. So the reader has
- * every key once it has reached that offset without meeting a later hole.
+ * the reader asked for, but it lies below the last stable offset of the response that showed the hole. So the reader
+ * has every key once it has reached that offset without meeting a later hole.
  */
 
 export class HoleChase {
@@ -28,7 +28,7 @@ export class HoleChase {
     return this.#isOvertaken
   }
 
-  /** A hole came after the first answer, so it may be the tombstone of a key that an earlier answer gave. */
+  /** A hole came after the first response, so it may be the tombstone of a key that an earlier response gave. */
   get hasLateHole(): boolean {
     return this.#hasLateHole
   }
@@ -49,7 +49,8 @@ export class HoleChase {
     if (offset < end || this.#needed <= end) return end
     if (offset >= this.#needed || this.#extensions++ < this.#maxExtensions) return this.#needed
     this.#isOvertaken = true
-    // The rest of the last answer is kept, because the cleaner merges segments and so it mostly has the newer records.
+    // The rest of the last response is kept, because the cleaner merges segments and so it mostly has the newer
+    // records.
     return offset
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Questions that any broker of the list can answer. When an answer takes long, the next broker is asked too: the first
- * one may be silent, as after a crash of its machine, and would cost a whole request timeout.
+ * Sends requests that any broker of the list can serve. When a response takes long, the next broker is asked too: the
+ * first one may be silent, as after a crash of its machine, and would cost a whole request timeout.
  */
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { ApiName, ApiRequest, ApiResponse } from './api-table.js'
@@ -11,12 +11,12 @@ import type { ClusterConnection, RequestOptions } from './connection.js'
  * again.
  */
 const firstDelayMs = 500
-/** How long a slow answer counts. A broker that crashes later must cost only the first delay. */
+/** How long a slow response counts. A broker that crashes later must cost only the first delay. */
 const slowForMs = 10_000
 /** A dial with SCRAM takes four responses and the question one. One more is the margin. */
 const responsesWithDial = 6
 
-/** The fastest answer to the last question of each connection, if even that one was slow. */
+/** For each connection, the time of the fastest response to its last request, if even that one was slow. */
 const slowResponses = new WeakMap<ClusterConnection, { readonly tookMs: number; readonly at: number }>()
 
 /** While all brokers are slow, a repetition only costs a new connection and delays the questions behind it. */
@@ -24,19 +24,19 @@ function delayOf(connection: ClusterConnection, now: number, expiresAt: number):
   const slow = slowResponses.get(connection)
   const tookMs = slow === undefined || now - slow.at >= slowForMs ? 0 : slow.tookMs
   const wantedMs = Math.max(2 * tookMs, responsesWithDial * (connection.responseMs?.() ?? 0))
-  // The broker may have frozen since, so a healthy one must still have time to answer.
+  // The broker may have frozen since, so a healthy one must still have time to respond.
   return Math.max(firstDelayMs, Math.min(wantedMs, expiresAt - now - 2 * firstDelayMs))
 }
 
-/** A slow answer of the only broker that was asked says nothing about the others. */
+/** A slow response of the only broker that was asked says nothing about the others. */
 function trackResponse(connection: ClusterConnection, tookMs: number, at: number, asked: number): void {
   if (tookMs <= firstDelayMs) slowResponses.delete(connection)
   else if (asked > 1) slowResponses.set(connection, { tookMs, at })
 }
 
 /**
- * The first answer. Only for requests that change nothing. Rejects with a `RequestFailure` when no request is in flight
- * any more.
+ * The first response. Only for requests that change nothing. Rejects with a `RequestFailure` when no request is in
+ * flight any more.
  */
 export function askAnyBroker<A extends ApiName>(
   connection: ClusterConnection,

@@ -1,5 +1,5 @@
 /**
- * The types of every request that the library sends, and of its answer.
+ * The types of every request that the library sends, and of its response.
  *
  * They say what a request means, and never how it travels. `connection.ts` has the interface that sends them.
  */
@@ -113,9 +113,9 @@ export interface TransactionIdentity {
 }
 
 /**
- * Every request that this library sends, with its answer, by Kafka's API name. Its version is the implementation's
+ * Every request that this library sends, with its response, by Kafka's API name. Its version is the implementation's
  * matter, but must leave the producer epoch alone (I4, constant token). A field that a broker's version lacks is absent
- * or empty in the answer, and ignored in the request.
+ * or empty in the response, and ignored in the request.
  */
 export interface ApiTable {
   ApiVersions: {
@@ -280,8 +280,8 @@ export interface ApiTable {
       readonly maxBytes: number
       readonly partitionMaxBytes: number
       /**
-       * The answer may leave out a marker that decides nothing, because its producer's previous batch is a marker too.
-       * The last marker of a run is always given.
+       * The response may leave out a marker that decides nothing, because its producer's previous batch is a marker
+       * too. The last marker of a run is always given.
        */
       readonly skipsMarkers?: boolean
       readonly topic: string
@@ -393,7 +393,7 @@ export interface ApiTable {
     }
     response: {
       /**
-       * Set below ListOffsets 7, which no Kafka from 3.0 on answers. There `earliest-local` may lie in tiered storage.
+       * Set below ListOffsets 7, which every Kafka from 3.0 on has. There `earliest-local` may lie in tiered storage.
        */
       readonly ignoresTiers?: true
       readonly partitions: readonly {

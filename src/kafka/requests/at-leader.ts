@@ -26,7 +26,7 @@ export const stepBytes: number = 128 * 1024
 const remoteReadMs = 500
 
 /**
- * Makes a Fetch wait for tiered storage, but not for new records. With `minBytes: 0` a broker answers for a local log
+ * Makes a Fetch wait for tiered storage, but not for new records. With `minBytes: 0` a broker responds for a local log
  * at once. Kafka 3.6 and 3.7 interrupt a remote read after `maxWaitMs`, which can break its index files for other
  * consumers.
  */
@@ -87,8 +87,8 @@ export type NextBatch =
 
 /**
  * A Fetch of one partition from a local log gives the next batch whole, however few bytes it asks for. So an empty
- * answer proves a gap up to the high watermark, but only from a local log: a remote read that is slow or over its quota
- * is empty too. Pass a failure to `checkRetriable`.
+ * response proves a gap up to the high watermark, but only from a local log: a remote read that is slow or over its
+ * quota is empty too. Pass a failure to `checkRetriable`.
  */
 export function nextBatchAt(
   cluster: Cluster,

@@ -1,6 +1,6 @@
 /**
  * The mints that make a token which this process alone holds (I3, own token): a plain one, then a compare-and-swap on
- * the pair that the first one answered.
+ * the pair that the first one returned.
  *
  * It must not decide whether to mint: a challenge decides by the rules, an operator without them.
  */
@@ -14,12 +14,13 @@ export type Bumped =
   | { readonly kind: 'overtaken' }
   /** The coordinator is finishing a transaction: repeat the lookup. */
   | { readonly kind: 'busy' }
-  /** Nothing was minted, or an answer was lost: back off, then repeat the lookup. */
+  /** Nothing was minted, or a response was lost: back off, then repeat the lookup. */
   | { readonly kind: 'failed'; readonly cause: unknown }
 
 /**
- * Mints in a turn whose lookup was just answered: twice, unless the first pair `isEnough`. The first mint is written
- * in the tick of this call (I10, fresh knowledge). `secondDeadline` is called once the first has deposed whoever led.
+ * Bumps the epoch right after a lookup's response, under the same lock: twice, unless the first epoch `isEnough`. The
+ * first mint is written in the tick of this call (I10, fresh knowledge). `secondDeadline` is called once the first has
+ * deposed whoever led.
  */
 export async function bumpTwice(
   { coordinators, epochBumps }: { readonly coordinators: Coordinators; readonly epochBumps: EpochBumps },

@@ -1,6 +1,6 @@
 /**
  * Requests to the coordinator of a group or a transactional id: finds that broker, remembers it, and repeats each
- * request until a final answer or the end of its time.
+ * request until a final response or the end of its time.
  *
  * Only for requests that are safe to repeat. A plain mint is not: see `epoch-bump.ts`.
  */
@@ -21,17 +21,17 @@ export interface CoordinatorKey {
   readonly key: string
 }
 
-/** A final answer, which the caller interprets, and what is known of earlier sendings of the same request. */
+/** A final response, which the caller interprets, and what is known of earlier sendings of the same request. */
 export interface Responded<A extends ApiName> {
   readonly response: ApiResponse<A>
   readonly disposition: Disposition
   readonly errorCode: number
   /**
-   * A sending of the request was written and never answered: a late copy of it may still arrive (I9, unknown outcome).
+   * An attempt was written and got no response: a late copy of it may still arrive (I9, unknown outcome).
    */
   readonly responseLost: boolean
   /**
-   * An earlier sending may have been applied: its answer was lost, or was one (15, 16) that a coordinator may give
+   * An earlier sending may have been applied: its response was lost, or was one (15, 16) that a coordinator may give
    * after an append.
    */
   readonly appliedBefore: boolean
@@ -152,14 +152,14 @@ export class Coordinators {
   }
 
   /**
-   * Since which monotonic instant the coordinator of `key` has answered every request of `ask` with
-   * CONCURRENT_TRANSACTIONS, if its last answer was that.
+   * Since which monotonic instant the coordinator of `key` has rejected every request of `ask` with
+   * CONCURRENT_TRANSACTIONS, if its last response was that.
    */
   busySince(key: CoordinatorKey): number | undefined {
     return this.#busySince.get(nameOf(key))
   }
 
-  /** When a request sent now has to be answered. */
+  /** The deadline for the response to a request that is sent now. */
   requestDeadline(deadline: Deadline): number {
     return requestDeadline(this.#runtime, this.#requestTimeoutMs(), deadline)
   }
@@ -209,9 +209,9 @@ export class Coordinators {
   }
 
   /**
-   * Sends `request` to the coordinator of `key`, and repeats it while the answer is `retry-now`, `retry-later` or
-   * `find-again`, and for a short while when the answer is an unknown topic. `errorCodeOf` picks the code that stands
-   * for the answer.
+   * Sends `request` to the coordinator of `key`, and repeats it while the response is `retry-now`, `retry-later` or
+   * `find-again`, and for a short while when the response is an unknown topic. `errorCodeOf` picks the code that stands
+   * for the response.
    *
    * @throws Unanswered when the deadline passes first. CoordinationError when no connection will ever succeed; if an
    * earlier attempt may have been applied, that error is the cause of an Unanswered.
@@ -258,7 +258,7 @@ export class Coordinators {
           delayMs = concurrentTransactionsDelayMs(busy++)
         } else if (disposition === 'find-again' || disposition === 'retry-later') {
           this.trackError(key)
-          // A coordinator that lost its log's leadership in mid-append answers 15 or 16, and the record may yet be
+          // A coordinator that lost its log's leadership in mid-append returns 15 or 16, and the record may yet be
           // kept.
           mayBeApplied = true
           if (disposition === 'find-again') this.forget(key)

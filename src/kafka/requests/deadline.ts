@@ -10,13 +10,14 @@ export interface Deadline {
   /** Nothing more is sent after this monotonic instant. It moves to a later one in a deadline that uses `growingMs`. */
   readonly expiresAt: number
   /**
-   * Until when a request that was sent before the deadline may still be answered; default: the deadline. A request that
-   * times out can reset its channel, with the requests of other roles on it, so a caller's short timeout must not be
-   * the deadline of a request.
+   * Until when to wait for the response to a request that was sent before the deadline; default: the deadline. A
+   * request that times out can reset its channel, with the requests of other roles on it, so a caller's short timeout
+   * must not be the deadline of a request.
    */
   readonly responsesUntil?: number
   /**
-   * The time for a request that is answered only after its record was replicated; default: that of any other request.
+   * The time for a request to which the broker responds only after its record was replicated; default: that of any
+   * other request.
    */
   readonly replicationTimeoutMs?: number
   /** For how long a coordinator is asked again that does not know a topic; default `metadataLagMs`. */
@@ -43,7 +44,7 @@ export function growingMs(timeouts: { readonly requestTimeoutMs: number }, ms: n
   }
 }
 
-/** When a request that is sent now has to be answered. */
+/** The deadline for the response to a request that is sent now. */
 export function requestDeadline(runtime: Runtime, requestTimeoutMs: number, deadline: Deadline): number {
   return Math.min(deadline.responsesUntil ?? deadline.expiresAt, runtime.monotonicNow() + requestTimeoutMs)
 }
@@ -109,7 +110,7 @@ export function waitWithin<T>(runtime: Runtime, deadline: Deadline, late: () => 
   return { ended, resolve, reject }
 }
 
-/** The answer, unless the deadline comes first. The request keeps its own deadline: others share its channel. */
+/** The response, unless the deadline comes first. The request keeps its own deadline: others share its channel. */
 export async function withinTime<T>(runtime: Runtime, response: Promise<T>, deadline: Deadline): Promise<T> {
   response.catch(() => undefined)
   const wait = waitWithin<T>(runtime, deadline, () => new OperatingFailure('the request timed out'))

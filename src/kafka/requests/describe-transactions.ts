@@ -32,7 +32,10 @@ export class SharedLookups {
     this.#searches = new SharedRequests(cluster.runtime, (ids, deadline) => cluster.coordinators.findAll(ids, deadline))
   }
 
-  /** A role that the shared request did not answer is asked for alone. @throws as `EpochBumps.describeTransaction`. */
+  /**
+   * A role that is missing from the shared response gets a request of its own. @throws as
+   * `EpochBumps.describeTransaction`.
+   */
   async lookUp(role: string, deadline: Deadline): Promise<TransactionLookup> {
     const lookup = await this.#share(role, deadline).catch((error: unknown) => {
       if (!isOperatingFailure(error)) throw error
@@ -56,7 +59,7 @@ export class SharedLookups {
 }
 
 /**
- * Looks up each role once. The result lacks those whose coordinator was not found or did not answer in time. A role
+ * Looks up each role once. The result lacks those whose coordinator was not found or did not respond in time. A role
  * that this client may not describe has its `UNAUTHORIZED` there, so that it does not hide the others. `retries` waits
  * for coordinators that load or have moved. A caller needs that unless it asks again by itself.
  *

@@ -2,7 +2,7 @@
  * Lookups, mints and seals: the `mint` channel's requests. Callers take turns, so each broker has one in flight.
  *
  * A plain mint is written in the tick of its call or not at all, and is never repeated (I10, fresh knowledge). The
- * caller decides whether to mint, in the tick in which a lookup is answered.
+ * caller decides whether to mint, in the tick in which a lookup's response arrives.
  */
 
 import { entryOf } from '../../base/maps.js'
@@ -16,13 +16,13 @@ import { OperatingFailure, throwIfPermanent } from './failures.js'
 import { type RetryRules, retry } from './retry.js'
 import { type DescribedIds, settleUnknownIds } from './unknown-ids.js'
 
-/** A producer id with its epoch, as InitProducerId answers them. */
+/** A producer id with its epoch, as InitProducerId returns them. */
 export interface ProducerIdAndEpoch {
   readonly producerId: bigint
   readonly producerEpoch: number
 }
 
-/** What the coordinator answered about a role, and when (monotonic ms). */
+/** What the coordinator reported about a role, and when (monotonic ms). */
 export interface TransactionLookup extends ProducerIdAndEpoch {
   /** False when the coordinator does not know the transactional id (105). */
   readonly found: boolean
@@ -42,7 +42,7 @@ export type BumpOutcome =
   | { readonly kind: 'bumped'; readonly idAndEpoch: ProducerIdAndEpoch }
   /** The coordinator is finishing another transaction: repeat the lookup. */
   | { readonly kind: 'repeat-lookup' }
-  /** Repeat the lookup after a back-off. Nothing was minted, unless `unknown`: then the answer was lost. */
+  /** Repeat the lookup after a back-off. Nothing was minted, unless `unknown`: then the response was lost. */
   | { readonly kind: 'failed'; readonly unknown: boolean; readonly cause: unknown }
 
 /** Seals go before challenges in the queue for a turn. */
@@ -112,7 +112,7 @@ export class EpochBumps {
   }
 
   /**
-   * A separate lookup of a role, repeated until it is answered.
+   * A separate lookup of a role, repeated until the coordinator responds.
    *
    * @throws the last failure, when the deadline passes first.
    */
@@ -157,7 +157,7 @@ export class EpochBumps {
   }
 }
 
-/** A lookup that was not answered, or answered with a code that says "later". */
+/** A lookup that got no response, or a retriable error code. */
 export class LookupFailure extends OperatingFailure {
   override readonly name = 'LookFailure'
 
@@ -189,7 +189,7 @@ export class BumpLock {
     this.#release = release
   }
 
-  /** Round trip of the fastest lookup that this broker answered, in ms; undefined before the first. */
+  /** Round trip of the fastest lookup at this broker, in ms; undefined before the first. */
   get fastestLookupMs(): number | undefined {
     return this.#queue.fastestLookupMs
   }
@@ -286,8 +286,9 @@ export class BumpLock {
 
 /**
  * A conditional mint: it succeeds only if `expected`, a pair that this caller alone holds, is current (I3, own token).
- * The second mint after a plain one, and the seal. It is repeated until answered, which is safe: a repetition of a
- * success answers the same new pair. Undefined = somebody else minted, or the coordinator no longer knows the pair.
+ * The second mint after a plain one, and the seal. It is repeated until the coordinator responds, which is safe: a
+ * repetition of a success returns the same new pair. Undefined = somebody else minted, or the coordinator no longer
+ * knows the pair.
  *
  * @throws Unanswered when the deadline passes first.
  */

@@ -1,13 +1,13 @@
 /**
  * What to do after each Kafka error code, by request. No other file compares codes.
  *
- * The table does not say what an answer means for a term: `fenced` may be a lost race, a finished resignation or a lost
- * leadership, and the caller knows which.
+ * The table does not say what a response means for a term: `fenced` may be a lost race, a finished resignation or a
+ * lost leadership, and the caller knows which.
  */
 import { type CoordinationError, coordinationError } from '../../base/errors.js'
 import type { ApiName } from './api-table.js'
 
-/** What a caller does after an answer. */
+/** What a caller does after a response. */
 export type Disposition =
   | 'ok'
   /** The token is not the newest epoch of its transactional id. */
@@ -127,7 +127,7 @@ const table: ReadonlyMap<number, CodeRow> = new Map<number, CodeRow>([
   [43, permanent('UNSUPPORTED_FOR_MESSAGE_FORMAT')],
   [44, { name: 'POLICY_VIOLATION', disposition: 'permanent', byApi: { Produce: 'refuse', CreateTopics: 'refuse' } }],
   [45, permanent('OUT_OF_ORDER_SEQUENCE_NUMBER')],
-  // To Produce too: the offsets of the first copy are unknown. A broker answers a recent duplicate with 0 and its
+  // To Produce too: the offsets of the first copy are unknown. A broker responds to a recent duplicate with 0 and its
   // offset.
   [46, permanent('DUPLICATE_SEQUENCE_NUMBER')],
   [47, { name: 'INVALID_PRODUCER_EPOCH', disposition: 'fenced' }],
@@ -234,7 +234,7 @@ export function kafkaErrorName(code: number): string {
   return `${table.get(code)?.name ?? 'unknown Kafka error'} (${code})`
 }
 
-/** What to do about `code` in an answer to `api`. A code that is not in the table is `permanent`. */
+/** What to do about `code` in a response to `api`. A code that is not in the table is `permanent`. */
 export function dispositionOf(api: ApiName, code: number): Disposition {
   const row = table.get(code)
   return row?.byApi?.[api] ?? row?.disposition ?? 'permanent'
@@ -245,7 +245,7 @@ export function isUnknownTopic(code: number): boolean {
   return code === 3
 }
 
-/** Whether an answer to Produce refuses a batch for its size. Smaller batches of the same records may be taken. */
+/** Whether a response to Produce refuses a batch for its size. Smaller batches of the same records may be taken. */
 export function isTooLarge(code: number): boolean {
   return code === 10 || code === 18
 }
@@ -255,25 +255,25 @@ export function sizeSettingOf(code: number): string {
   return code === 10 ? 'max.message.bytes' : 'segment.bytes'
 }
 
-/** Whether an answer refuses the name of a topic. */
+/** Whether a response refuses the name of a topic. */
 export function isInvalidTopicName(code: number): boolean {
   return code === 17
 }
 
-/** Whether an answer to Produce refuses a batch for its sequence number. */
+/** Whether a response to Produce refuses a batch for its sequence number. */
 export function isOutOfSequence(code: number): boolean {
   return code === 45
 }
 
 /**
- * Whether an answer to TxnOffsetCommit refuses what was to be committed for a partition, such as long metadata, and not
- * the partition.
+ * Whether a response to TxnOffsetCommit refuses what was to be committed for a partition, such as long metadata, and
+ * not the partition.
  */
 export function isCommitRefused(code: number): boolean {
   return code === 12 || code === 28
 }
 
-/** Whether an answer to OffsetFetch says that an open transaction may still change the offset. */
+/** Whether a response to OffsetFetch says that an open transaction may still change the offset. */
 export function isUndecidedOffset(code: number): boolean {
   return code === 88
 }
@@ -281,7 +281,7 @@ export function isUndecidedOffset(code: number): boolean {
 export const unknownIdCode = 105
 
 /**
- * Whether a server may answer DescribeTransactions with this code in place of `unknownIdCode`, as Redpanda's source
+ * Whether a server may respond to DescribeTransactions with this code in place of `unknownIdCode`, as Redpanda's source
  * does.
  */
 export function mayMeanUnknownId(code: number): boolean {
@@ -307,7 +307,7 @@ export function isTopicForbidden(code: number): boolean {
   return code === 29
 }
 
-/** The error a caller sees for an answer that refuses a request. */
+/** The error a caller sees for a response that refuses a request. */
 export function refusalError(api: ApiName, code: number, attempted: Attempted): CoordinationError {
   const response = `${api} answered ${kafkaErrorName(code)}`
   if (authorizationCodes.has(code)) {

@@ -18,16 +18,16 @@ import { type Attempted, dispositionOf, kafkaErrorName, refusalError } from './e
 /** Base of the failures that the files of this folder throw to each other. */
 export class OperatingFailure extends Error {}
 
-/** The deadline of a retried request passed before a final answer came. */
+/** The deadline of a retried request passed before a final response came. */
 export class Unanswered extends OperatingFailure {
   override readonly name = 'Unanswered'
   /**
-   * A sending of the request was written and never answered: a late copy of it may still arrive (I9, unknown outcome).
+   * An attempt was written and got no response: a late copy of it may still arrive (I9, unknown outcome).
    */
   readonly responseLost: boolean
   /** Whether any sending of the request may have been applied. */
   readonly mayBeApplied: boolean
-  /** The last Kafka code answered, if any. */
+  /** The last error code that Kafka returned, if any. */
   readonly lastErrorCode: number | undefined
 
   constructor(
@@ -54,7 +54,7 @@ export function isOperatingFailure(error: unknown): boolean {
   return error instanceof OperatingFailure || error instanceof RequestFailure || isCoordinationError(error)
 }
 
-/** Whether the broker does not support the request, or answered it with a permanent error other than `UNAUTHORIZED`. */
+/** Whether the broker does not support the request, or rejected it with a permanent error other than `UNAUTHORIZED`. */
 export function isUnserved(error: unknown): error is CoordinationError {
   if (isCoordinationError(error, 'UNSUPPORTED')) return true
   return isCoordinationError(error, 'TRANSPORT') && !error.retriable && error.kafkaCode !== undefined
@@ -92,7 +92,7 @@ export function permanentError(failure: RequestFailure, attempted: Attempted): C
   return undefined
 }
 
-/** The `UNAUTHORIZED` of an answer that refuses for want of a permission. Throws the error of any other refusal. */
+/** The `UNAUTHORIZED` of a response that refuses for want of a permission. Throws the error of any other refusal. */
 export function unauthorizedError(api: ApiName, errorCode: number, attempted: Attempted): CoordinationError {
   const error = refusalError(api, errorCode, attempted)
   if (!isCoordinationError(error, 'UNAUTHORIZED')) throw error

@@ -75,7 +75,7 @@ export async function asHanging(
       return undefined
     }
   }
-  // The marker may have come just before the coordinator answered.
+  // The marker may have come just before the coordinator responded.
   const stillOpen = await openTransactionsIn(survey, [open.topic], deadline)
   return stillOpen.has(keyOf(open)) ? { transactionalId } : undefined
 }

@@ -37,7 +37,7 @@ export function raiseEpoch(
       const limitMs = Math.max(freshLookupMs, 2 * (lock.fastestLookupMs ?? 0))
       const askedAt = instantOf(runtime)
       const { found, state, producerId, producerEpoch } = await lock.describeTransaction(deadline)
-      // A mint that was answered 15 or 16 may have raised the epoch all the same.
+      // A mint that failed with code 15 or 16 may have raised the epoch all the same.
       if (!found || producerId !== idAndEpoch.producerId || producerEpoch !== idAndEpoch.producerEpoch) return outcome
       const isStale = longestSince(runtime, askedAt) > limitMs
       if (isStale || state.startsWith('Prepare') || isPast(runtime, deadline)) throw notRaised()

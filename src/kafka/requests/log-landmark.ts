@@ -13,7 +13,7 @@ import type { FetchedBatch } from './record-types.js'
 
 export type Landmark = Pick<FetchedBatch, 'lastOffset' | 'producerId' | 'maxTimestamp'>
 
-/** After a longer gap between two answers, the topic may have been made again and filled without a failed Fetch. */
+/** After a longer gap between two responses, the topic may have been made again and filled without a failed Fetch. */
 export const unseenAfterMs = 1_000
 
 /** A copy, which does not keep the batch's bytes alive. */
@@ -27,7 +27,7 @@ interface Reply {
 }
 
 /**
- * Whether the first batches after a break in the reading may be of another log although no answer has said so.
+ * Whether the first batches after a break in the reading may be of another log although no response has said so.
  * A topic id rules out a new topic, and Fetch 12 reports a cut. Below that version only a newer epoch can hide a cut.
  */
 export function needsLandmark(topicId: string | undefined, lastEpoch: number, response: Reply): boolean {

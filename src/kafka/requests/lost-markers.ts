@@ -67,7 +67,7 @@ export class LostMarkers {
    * succeeds only when the coordinator has written its last markers. False where the broker does not tell this
    * principal.
    *
-   * @throws OperatingFailure if a leader has not answered by the deadline.
+   * @throws OperatingFailure if a leader has not responded by the deadline.
    */
   async areFoundIn(places: readonly TopicPartition[], deadline: Deadline): Promise<boolean> {
     const { cluster, lastCommits, found } = this.#options

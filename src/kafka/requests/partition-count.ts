@@ -11,7 +11,7 @@ import { retryRequest } from './retry.js'
  * A topic's partition count. Asks the cluster if it is unknown or below `atLeast`, and retries until the deadline.
  *
  * @throws `REFUSED` if the topic does not exist or this principal may not describe it; `TRANSPORT` if no broker has
- *   answered in time.
+ * responded in time.
  */
 export async function partitionCountOf(
   { metadata, runtime }: { readonly metadata: Metadata; readonly runtime: Runtime },
@@ -28,7 +28,7 @@ export async function partitionCountOf(
 /**
  * One attempt of `partitionCountOf`.
  *
- * @throws `REFUSED`; a `RequestFailure` or an `OperatingFailure` where the answer is not final.
+ * @throws `REFUSED`; a `RequestFailure` or an `OperatingFailure` where the response is not final.
  */
 export async function askPartitionCount(
   metadata: Metadata,

@@ -1,4 +1,4 @@
-/** Appends records outside a transaction. A lost answer may double them. */
+/** Appends records outside a transaction. A lost response may double them. */
 import { coordinationError, retriableError, withBrokerAdvice } from '../../base/errors.js'
 import type { Cluster } from './cluster.js'
 import type { Deadline } from './deadline.js'

@@ -1,5 +1,5 @@
 /**
- * Sends each record batch to the leader of its partition, and repeats it byte for byte until the answer is final (I9,
+ * Sends each record batch to the leader of its partition, and repeats it byte for byte until the response is final (I9,
  * unknown outcome).
  *
  * Each leader gets one request with all its partitions, unless that is known to be too large for it. The caller has
@@ -29,7 +29,7 @@ export interface PartitionBatch {
   readonly batch: ProducedBatch
 }
 
-/** The final answer to one batch. */
+/** The final response to one batch. */
 export type ProduceOutcome =
   | { readonly kind: 'appended'; readonly baseOffset: bigint }
   | { readonly kind: 'fenced' }
@@ -41,7 +41,7 @@ export type ProduceOutcome =
       readonly message: string
       /** Indexes of the records at fault, where the broker named them. */
       readonly recordIndexes: readonly number[]
-      /** An earlier sending of the batch went unanswered. */
+      /** An earlier attempt to send the batch got no response. */
       readonly responseLost: boolean
       /** The batch was not sent, because the broker takes no request of its size. */
       readonly isAboveLimit?: boolean
@@ -56,7 +56,7 @@ export type ProduceOutcome =
   | { readonly kind: 'no-response'; readonly mayBeAppended: boolean; readonly message: string; readonly cause: unknown }
 
 /**
- * The part of a request's time for which the broker may wait for its replicas. It answers then, so that the client's
+ * The part of a request's time for which the broker may wait for its replicas. It then responds, so that the client's
  * own deadline does not reset a channel on which other roles have requests.
  */
 const brokersShare = 0.8

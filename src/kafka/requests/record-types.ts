@@ -1,4 +1,4 @@
-/** Records and their batches, as the requests and answers of `api-table.ts` carry them. */
+/** Records and their batches, as the requests and responses of `api-table.ts` carry them. */
 
 /** A record header: its key and its value. */
 export type RecordHeader = readonly [key: string, value: Uint8Array | null]

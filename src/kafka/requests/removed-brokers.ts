@@ -21,11 +21,13 @@ export interface RemovedBrokersOptions {
 interface Used {
   node: Node
   readonly channels: Set<ChannelName>
-  /** Checks since its last answer. A broker that answers is kept, because a list may come from one that lags behind. */
+  /**
+   * Checks since its last response. A broker that responds is kept, because a list may come from one that lags behind.
+   */
   quietChecks: number
 }
 
-/** A step that takes this long is held up. The answer to a check is used for as long. */
+/** A step that takes this long is held up. The response to a check is used for as long. */
 const heldUpMs = 1_000
 const intervalMs = 250
 const checksUntilQuiet = 2
@@ -57,13 +59,14 @@ export class RemovedBrokers {
     if (used !== undefined) used.quietChecks = 0
   }
 
-  /** Whether the broker has answered a request since the last check but one. */
+  /** Whether the broker has responded to a request since the last check but one. */
   hasJustResponded({ id }: Node): boolean {
     return (this.#used.get(id)?.quietChecks ?? checksUntilQuiet) < checksUntilQuiet
   }
 
   /**
-   * A broker to ask in place of a seed, which may be the frozen one. Undefined unless one has just answered a check.
+   * A broker to ask in place of a seed, which may be the frozen one. Undefined unless one has just responded to a
+   * check.
    */
   get responding(): Node | undefined {
     const found = this.#responding

@@ -1,7 +1,7 @@
 /**
  * Lets many callers share a few requests.
  *
- * A caller never joins a request in flight, because its answer may be older than the call. It joins the next one.
+ * A caller never joins a request in flight, because its response may be older than the call. It joins the next one.
  */
 import type { Runtime } from '../../base/runtime.js'
 import { type Deadline, type Waiting, waitWithin } from './deadline.js'

@@ -1,5 +1,5 @@
 /**
- * Finds a broker that the cluster still lists and that does not answer: it has crashed, and the controller has not
+ * Finds a broker that the cluster still lists and that does not respond: it has crashed, and the controller has not
  * noticed yet. Until it does, markers wait for that broker, and a healthy transaction looks like a wedged one.
  */
 import { askAnyBroker } from './any-broker.js'

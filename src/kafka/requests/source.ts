@@ -1,4 +1,4 @@
-/** A partition of a user's topic that is being read, and lookups about it that retry until Kafka answers. */
+/** A partition of a user's topic that is being read, and lookups about it that retry until Kafka responds. */
 
 import { withSignal } from '../../base/linked-signal.js'
 import { listOffset, readingOf, type TopicPartition } from './at-leader.js'
@@ -51,7 +51,7 @@ export function withheld({ topic }: Source): StallCause {
   return { reason: 'unavailable', text }
 }
 
-/** The id that the latest Metadata answer gave the topic. */
+/** The id that the latest Metadata response gave the topic. */
 export function topicIdOf({ metadata }: Cluster, topic: string): string | undefined {
   const found = metadata.latestLookup(topic)?.found
   return found === 'absent' ? undefined : found?.topicId

@@ -1,8 +1,8 @@
 /**
- * Single questions to a cluster, for checks. Each returns an answer or the reason why there is none.
+ * Single questions to a cluster, for checks. Each returns a response or the reason why there is none.
  *
  * A missing permission, a silent broker or an old one is such a reason and never an exception, so that the other
- * questions go on. Nothing in the cluster is changed, and no answer is judged here.
+ * questions go on. Nothing in the cluster is changed, and no response is judged here.
  */
 import { isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { withSignal } from '../../base/linked-signal.js'
@@ -28,7 +28,7 @@ import { maxItemsAtOnce } from './shared-requests.js'
 import { settleUnknownIds } from './unknown-ids.js'
 import { servesUpTo } from './versions.js'
 
-/** The answer to a question, or why there is none. */
+/** The response to a question, or why there is none. */
 export type Asked<T> =
   | { readonly kind: 'responded'; readonly value: T }
   /** What was asked for does not exist. */
@@ -248,7 +248,7 @@ export class Survey {
     }
   }
 
-  /** Repeats the question while its answers say that they may change soon. */
+  /** Repeats the question while its responses say that they may change soon. */
   async #ask<A extends ApiName>(
     node: Node | 'seed',
     request: ApiRequest<A> & { readonly api: A },
@@ -322,7 +322,7 @@ function mapResponse<T, U>(asked: Asked<T>, convert: (value: T) => U): Asked<U> 
 
 type WithoutResponse = Exclude<Asked<never>, { readonly kind: 'responded' }>
 
-/** Why there is no answer, by the error code; undefined where there is one. */
+/** Why there is no response, by the error code; undefined where there is one. */
 function outcomeOfCode(api: ApiName, errorCode: number, attempted: Attempted): WithoutResponse | undefined {
   const disposition = dispositionOf(api, errorCode)
   if (disposition === 'ok') return undefined

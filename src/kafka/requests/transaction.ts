@@ -1,7 +1,7 @@
 /**
  * Transactions under one token: add partitions, produce, commit offsets, end.
  *
- * Nothing is produced to a partition before AddPartitionsToTxn answered 0 for it (I11, add before produce). The
+ * Nothing is produced to a partition before AddPartitionsToTxn returned 0 for it (I11, add before produce). The
  * sequence numbers of the epoch and its taint (I9, unknown outcome) are kept here. The caller runs one transaction at a
  * time and decides what a failure means for the term.
  */
@@ -104,7 +104,7 @@ export type TransactionFailureReason =
   | { readonly kind: 'refused'; readonly refusals: readonly Refusal[] }
   /** EndTxn(commit) may or may not have been applied. */
   | { readonly kind: 'commit-unknown' }
-  /** The deadline passed, or the broker's answer cannot be retried; nothing of the transaction is committed. */
+  /** The deadline passed, or the broker's response cannot be retried; nothing of the transaction is committed. */
   | { readonly kind: 'failed' }
 
 /** Ends a transaction from within; the lane turns it into what the caller sees. */
@@ -131,7 +131,7 @@ export interface ProducerEpoch {
   /** Why the epoch may begin no further transaction (I9, unknown outcome), or undefined. */
   taint: string | undefined
   /**
-   * An answer to AddPartitionsToTxn or AddOffsetsToTxn was lost: a late copy of that request may open a transaction
+   * A response to AddPartitionsToTxn or AddOffsetsToTxn was lost: a late copy of that request may open a transaction
    * unseen.
    */
   additionLost: boolean
@@ -419,7 +419,8 @@ export class Transaction {
     const { transactionalId, idAndEpoch } = this.#epoch
     if (committed) {
       await this.#sendEnd(true, deadline)
-      // Only offsets can be late here: a partition knows the copy of an answered Produce by its sequence number.
+      // Only offsets can be late here: a partition detects a duplicate of an acknowledged Produce by its sequence
+      // number.
       const briefly = { expiresAt: this.#cluster.coordinators.requestDeadline(deadline) }
       await fenceGroups(this.#cluster, transactionalId, idAndEpoch, this.#groups, briefly).catch((error: unknown) => {
         // The commit stands, whatever became of the fence.
@@ -434,7 +435,7 @@ export class Transaction {
     if (outcome === undefined) throw fenced(this.#epoch)
   }
 
-  /** Sends EndTxn until it is answered. */
+  /** Sends EndTxn until the coordinator responds. */
   async #sendEnd(committed: boolean, deadline: Deadline): Promise<void> {
     const { coordinators } = this.#cluster
     const attempted = { operation: 'Write', resource: `transactional id '${this.#epoch.transactionalId}'` }
@@ -481,7 +482,7 @@ export class Transaction {
   }
 
   /**
-   * One group after the other. A refusal does not keep the later groups from their answers, so that all refusals are
+   * One group after the other. The later groups are tried even after a refusal, so that all refusals are
    * known at once.
    */
   async #sendAllOffsets(groups: readonly GroupOffsets[], deadline: Deadline): Promise<void> {
@@ -678,7 +679,7 @@ export class Transaction {
     }
   }
 
-  /** 48 after a good AddPartitionsToTxn: adding once more is answered 90 if the token is fenced. */
+  /** 48 after a good AddPartitionsToTxn: adding once more fails with 90 if the token is fenced. */
   async #askWhetherFenced(errorCode: number, deadline: Deadline): Promise<void> {
     const enlisted = [...this.#enlistedAt.keys()].map((name) => {
       const dash = name.lastIndexOf('-')
@@ -719,7 +720,8 @@ export async function abortStrayTransaction(
   deadline: Deadline,
 ): Promise<void> {
   if (!additionLost) return
-  // Any answer will do: 48 means that there is no such transaction, and a fenced token is refused at the next request.
+  // Any response will do: 48 means that there is no such transaction, and a fenced token is refused at the next
+  // request.
   await coordinators.ask<'EndTxn'>(
     { keyType: 'transaction', key: transactionalId },
     'work',
@@ -731,7 +733,8 @@ export async function abortStrayTransaction(
 }
 
 /**
- * The first code of a per-partition answer that is neither success nor "not attempted" (55, whose order is arbitrary).
+ * The first code of a per-partition response that is neither success nor "not attempted" (55, whose order is
+ * arbitrary).
  */
 function firstError(
   api: 'AddPartitionsToTxn' | 'TxnOffsetCommit',
@@ -842,7 +845,7 @@ export function asFailure(error: unknown): Error {
 }
 
 /**
- * After an answer that was lost, a late copy of the large batch may still be appended: its sequence numbers must carry
+ * After a response that was lost, a late copy of the large batch may still be appended: its sequence numbers must carry
  * nothing else (I9, unknown outcome).
  */
 function mayBeSplit(

@@ -1,8 +1,8 @@
 /**
- * Tells an unknown transactional id from a failure, where DescribeTransactions answers UNKNOWN_SERVER_ERROR for both.
+ * Tells an unknown transactional id from a failure, where DescribeTransactions returns UNKNOWN_SERVER_ERROR for both.
  *
  * The id is unknown only if the broker's list of all its ids lacks it, and the broker then gives that code again. The
- * second answer is needed because a broker that has ceased to coordinate an id leaves it out of its list too.
+ * second response is needed because a broker that has ceased to coordinate an id leaves it out of its list too.
  */
 import type { Runtime } from '../../base/runtime.js'
 import type { Node, TransactionDescription } from './api-table.js'
@@ -15,7 +15,7 @@ export interface DescribedIds {
   readonly repeatedAt?: number
 }
 
-/** The answer of `node` with Kafka's code for each id that is proven unknown. Without a proof the failure stays. */
+/** The response of `node` with Kafka's code for each id that is proven unknown. Without a proof the failure stays. */
 export async function settleUnknownIds(
   { connection, runtime }: { readonly connection: ClusterConnection; readonly runtime: Runtime },
   node: Node,

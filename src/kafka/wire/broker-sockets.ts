@@ -74,8 +74,8 @@ export class BrokerSockets {
 
   /**
    * If a request would queue behind a stall on `socket`, or a renewal behind a write, while another socket is being
-   * dialled, resolves when either has moved on. It gives no wait once all that `socket` had `waitedMs` ago is answered,
-   * so the waits together are never longer than the one in the queue.
+   * dialled, resolves when either has moved on. There is no wait once all requests that `socket` had `waitedMs` ago
+   * have their responses, so the waits together are never longer than the one in the queue.
    */
   betterChoice(socket: Channel, id: string, isRenewal: boolean, waitedMs: number): Promise<void> | undefined {
     if (socket.pending.size === 0 || socket.pending.has(id)) return undefined

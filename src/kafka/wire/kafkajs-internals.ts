@@ -3,8 +3,8 @@
  *
  * Another release of kafkajs may lack any member named here. So each object is checked when it is obtained, and a
  * missing member is a named error before anything is sent. Used are the user's configuration, sockets, TLS, SASL and
- * the matching of answers by correlation id. Not used are the cluster metadata (one topic without a leader stalls it),
- * retries, timeouts, and codecs other than those of the dial.
+ * the matching of responses by correlation id. Not used are the cluster metadata (one topic without a leader stalls
+ * it), retries, timeouts, and codecs other than those of the dial.
  */
 import type { Socket } from 'node:net'
 import { coordinationError } from '../../base/errors.js'
@@ -20,7 +20,7 @@ export interface QueueEntry {
   readonly reject: (error: Error) => void
 }
 
-/** Matches answers to requests. Assignable members are those that `link.ts` takes over. */
+/** Matches responses to requests. Assignable members are those that `link.ts` takes over. */
 export interface KafkajsRequestQueue {
   readonly inflight: ReadonlyMap<number, unknown>
   readonly pending: readonly unknown[]
@@ -61,11 +61,11 @@ export interface KafkajsConnection {
   logDebug: (message: string, extra?: object) => void
   logError: (message: string, extra?: object) => void
   processData: (chunk: Buffer) => void
-  /** The bytes of an answer that `processData` has begun. */
+  /** The bytes of a response that `processData` has begun. */
   readonly bytesBuffered: number
   nextCorrelationId(): number
   authenticate: () => Promise<void>
-  /** Sends the requests of the dial and of log-ins. Only an answer to SaslAuthenticate has `authBytes`. */
+  /** Sends the requests of the dial and of log-ins. Only a response to SaslAuthenticate has `authBytes`. */
   send: (request: {
     readonly request?: { encode(): Promise<{ readonly buffer: Buffer }> }
   }) => Promise<{ readonly authBytes?: Buffer } | undefined>

@@ -1,14 +1,14 @@
 /**
- * Collects a large answer of a socket in a buffer that is used again.
+ * Collects a large response of a socket in a buffer that is used again.
  *
- * kafkajs keeps all chunks of an answer and then joins them. Both take new memory, whose page faults cost a read of
+ * kafkajs keeps all chunks of a response and then joins them. Both take new memory, whose page faults cost a read of
  * markers more than their decoding.
  */
 import { isBorrowed } from './bytes/borrowing.js'
 
 const sizeBytes = 4
 const leastBytes = 64 * 1024
-/** This limit lies above the largest answer that a read of markers asks for. */
+/** This limit lies above the largest response that a read of markers asks for. */
 const mostBytes = 5 * 1024 * 1024
 
 export class LargeFrames {
@@ -44,7 +44,7 @@ export class LargeFrames {
   #memoryFor(length: number): Buffer {
     const spare = this.#spare?.deref()
     if (spare !== undefined && spare.length >= length && !isBorrowed(spare)) return spare
-    // The answers of one read differ a little in size.
+    // The responses of one read differ a little in size.
     const memory = Buffer.allocUnsafeSlow(length + leastBytes)
     this.#spare = new WeakRef(memory)
     return memory

@@ -1,7 +1,7 @@
 /**
  * One socket to one broker, from the dial until it is down. A link that is down is not used again.
  *
- * kafkajs dials (TCP, TLS, ApiVersions, SASL) and matches answers to requests. Frames are written here, because the
+ * kafkajs dials (TCP, TLS, ApiVersions, SASL) and matches responses to requests. Frames are written here, because the
  * `send` of kafkajs awaits several times before it writes (I10, fresh knowledge), waits for its own throttle, and logs
  * at ERROR what callers expect. The timers of kafkajs are off: `channel.ts` keeps every deadline, whatever the user's
  * `requestTimeout`, `enforceRequestTimeout` or `retry` say, and `connectionTimeout` runs on the runtime's clock. The
@@ -38,7 +38,7 @@ export interface Sending {
   readonly apiVersion: number
   /** Called with the frame's bytes about to be handed to the socket. */
   readonly onWrite: () => void
-  /** The answer's bytes behind its correlation id. They are valid only during the call. */
+  /** The response's bytes behind its correlation id. They are valid only during the call. */
   readonly onResponse: (payload: Buffer) => void
 }
 
@@ -130,7 +130,7 @@ export class Link {
       })
       await broker.connect()
       if (this.#downBecause !== undefined) throw this.#downBecause
-      // `connect` also resolves when its ApiVersions had no answer, and every later call of that broker object fails.
+      // `connect` also resolves when its ApiVersions had no response, and every later call of that broker object fails.
       if (broker.versions === null) throw new Error('the broker did not respond to ApiVersions')
       if (broker.versions[metadataApiKey] === undefined) throw new NotABrokerError()
       this.#versions = broker.versions
@@ -172,7 +172,7 @@ export class Link {
     }
   }
 
-  /** Whether nothing was sent that is not answered, and no byte waits in this process. */
+  /** Whether every request has its response, and no byte waits in this process. */
   get isQuiet(): boolean {
     const queue = this.#connection?.requestQueue
     if (queue === undefined || this.#socket === undefined) return false
@@ -183,7 +183,7 @@ export class Link {
     return this.#connected().nextCorrelationId()
   }
 
-  /** Writes `frame` in this very call. Its answer, if any comes, goes to `sending.onResponse`. */
+  /** Writes `frame` in this very call. Its response, if any comes, goes to `sending.onResponse`. */
   send(frame: readonly Uint8Array[], correlationId: number, sending: Sending): void {
     const { apiKey, apiName, apiVersion } = sending
     const socket = this.#socket
@@ -275,7 +275,7 @@ export class Link {
       if (text) return this.#fail(new Error(`this port speaks another protocol ('${text[0]}'); check it`))
       this.#endTiming?.(true)
       try {
-        // The answers of the dial are decoded later, by kafkajs, which needs bytes of its own.
+        // The responses of the dial are decoded later, by kafkajs, which needs bytes of its own.
         const rest = largeFrames.take(chunk, this.#connection !== undefined && connection.bytesBuffered === 0)
         if (rest.length > 0) processData(rest)
       } catch (cause) {

@@ -5,7 +5,7 @@
 import { fieldOf, hideCredentials, thrownStack, thrownText } from '../../base/thrown.js'
 import type { KafkajsConnection } from './kafkajs-internals.js'
 
-/** kafkajs puts their size in front of the bytes of a SASL answer. */
+/** kafkajs puts their size in front of the bytes of a SASL response. */
 const sizeBytes = 4
 const longestReasonBytes = 500
 
@@ -15,7 +15,7 @@ export function guardLogIn(connection: KafkajsConnection): void {
   hideCredentials('tls', ...keys.map((key) => fieldOf(key, 'passphrase')))
   if (!sasl) return
   hideCredentials('sasl', ...['password', 'secretAccessKey', 'sessionToken'].map((name) => fieldOf(sasl, name)))
-  // The answers of SCRAM hold the salt and a signature, with which a reader of the log could test guessed passwords.
+  // The responses of SCRAM hold the salt and a signature, with which a reader of the log could test guessed passwords.
   connection.logDebug = (message, extra) => logDebug(message, message.includes('SaslAuthenticate') ? {} : extra)
   connection.authenticate = () =>
     authenticate.call(connection).catch((error: unknown) => {

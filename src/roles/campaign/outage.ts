@@ -3,7 +3,7 @@
  *
  * A standby stops minting during an outage, because its mint would be applied when the cluster returns, before the
  * former leader's. It probes with a write that changes nothing, and the head start (`election/head-start.ts`) counts
- * from its answer.
+ * from its response.
  */
 
 import { briefStallMs, headStartMs, holderHasReturned, maxHeadStarts, stallMs } from '../../election/head-start.js'
@@ -78,7 +78,7 @@ export class Outage {
   }
 
   /**
-   * Ends the outage once the coordinator answers, and a record of the role's partition is replicated and read. Returns
+   * Ends the outage once the coordinator responds, and a record of the role's partition is replicated and read. Returns
    * the lookup instead if the coordinator is still finishing a transaction.
    *
    * @throws the failures of the cluster; the signal's reason.

@@ -28,8 +28,8 @@ export async function historyOf(services: Services, role: Role, deadline: Deadli
 }
 
 /**
- * As `historyOf`, with one scan for all roles of a partition. The result lacks a role whose coordinator did not answer,
- * or that this client may not describe.
+ * As `historyOf`, with one scan for all roles of a partition. The result lacks a role whose coordinator did not
+ * respond, or that this client may not describe.
  */
 export function historiesOf(services: Services, roles: readonly Role[], deadline: Deadline): Promise<Histories> {
   return readHistories(services, roles, () => describeTransactions(services.cluster, roles, deadline), deadline)

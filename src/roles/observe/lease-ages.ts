@@ -89,7 +89,7 @@ export class LeaseAges {
     const now = runtime.monotonicNow()
     const measured = new Map<Role, { readonly lookup: TransactionLookup; readonly bounds: ClockBounds }>()
     const dateAll = async (node: Node, samples: readonly Sample[]): Promise<void> => {
-      // The call must still be answered within its own time if the probes are not.
+      // The call must return within its own timeout, even if the probes get no response.
       const within = { ...deadline, expiresAt: now + Math.min(waitMsFor(samples), (deadline.expiresAt - now) / 2) }
       const bounds = await withinTime(runtime, this.#requestsTo(node.id).ask(within, samples), within).catch(noBounds)
       for (const { role, lookup } of samples) measured.set(role, { lookup, bounds })

@@ -233,7 +233,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
 
   #take(log: CoordinationLog): LeadershipStatus | undefined {
     for (const role of this.#changed) {
-      // A lookup is in flight. Report the role when it is answered.
+      // A lookup is in flight. Report the role when its response arrives.
       if (this.#describedAt.has(role) && log.stateOf(role)?.lease === undefined) continue
       this.#changed.delete(role)
       const status = this.#changeOf(log, role)
@@ -335,7 +335,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     }
   }
 
-  /** One round of lookups. `missing` are the roles that got no answer, and `described` those with a lease. */
+  /** One round of lookups. `missing` are the roles that got no response, and `described` those with a lease. */
   async #describeRoles(
     log: CoordinationLog,
     roles: readonly Role[],

@@ -99,7 +99,7 @@ export class LeaseClock {
   }
 
   /**
-   * Until when an answer to such a write is waited for. The transaction can then still be aborted and the lease
+   * Until when a response to such a write is waited for. The transaction can then still be aborted and the lease
    * renewed.
    */
   get responseDeadline(): number {

@@ -21,7 +21,7 @@ export async function seal(
   { role, token, epoch, policy }: WonTerm,
   deadline: Deadline,
 ): Promise<ProducerIdAndEpoch | undefined> {
-  // While a transaction is open, transaction version 0 answers the seal as if somebody else had minted.
+  // While a transaction is open, transaction version 0 rejects the seal as if somebody else had minted.
   await abortStrayTransaction(cluster, epoch, deadline)
   const lock = await epochBumps.takeLock(role, 'seal', deadline)
   try {

@@ -1,7 +1,7 @@
 /**
  * A leader's reads and writes of its role's rows in the notes topic.
  *
- * The mint of a term is answered only after the last transaction of the term before has its markers. So a read to the
+ * The epoch bump of a term returns only after the last transaction of the term before has its markers. So a read to the
  * end has all that earlier leaders committed, and they can add nothing. Rows of theirs that are still open have lost
  * their marker.
  */
@@ -18,7 +18,10 @@ export type NotesRecord = readonly [key: NotesKey, value: Uint8Array | null]
 
 export interface TermNotes {
   read(): Promise<RoleRows>
-  /** Commits the records in one transaction, and reads them back: a commit is answered before readers can see it. */
+  /**
+   * Commits the records in one transaction, and reads them back: the broker confirms a commit before readers can see
+   * it.
+   */
   write(records: readonly NotesRecord[]): Promise<RoleRows>
   /** Resolves with whether the role had a row. */
   forget(): Promise<boolean>
@@ -50,7 +53,7 @@ export function termNotes(
         )
         await table.readMarker(token.producerId, withoutMarker.offset, soon())
       }
-      // The commit of a `send` with a note is answered before its marker is in the log.
+      // The broker confirms the commit of a `send` with a note before its marker is in the log.
       const offset = producer.transactions.lastNotesOffset
       if (offset !== undefined) await table.readMarker(token.producerId, offset, soon())
       return notes.rowsOf(role)

@@ -115,7 +115,7 @@ export class TermState {
   }
 
   /**
-   * Ends a term in which an answer was lost (I9, unknown outcome). If the lease expired before that was known, that is
+   * Ends a term in which a response was lost (I9, unknown outcome). If the lease expired before that was known, that is
    * the reason.
    */
   endInDoubt(why: string, cause?: unknown): void {

@@ -280,7 +280,7 @@ export class Term {
     switch (seen?.kind) {
       case 'superseded':
       case 'fenced': {
-        // During a resignation, the answer to the seal shows whether somebody minted first.
+        // During a resignation, the response to the seal shows whether somebody minted first.
         const error = lossError(this.#state.details, seen)
         if (error !== undefined && this.#resigning === undefined) this.#state.end(error)
         break

@@ -1,5 +1,5 @@
 /**
- * Detects that the broker cannot finish a term's last transaction: the coordinator has answered
+ * Detects that the broker cannot finish a term's last transaction: the coordinator has returned
  * CONCURRENT_TRANSACTIONS for too long, and a lookup shows a transaction that is being finished.
  *
  * What it finds becomes the cause of the error with which the term may end. It ends nothing itself: the broker may
@@ -31,7 +31,7 @@ export class WedgeDetector {
     this.#onFound = onFound
   }
 
-  /** The `WEDGED` that was found, until the coordinator gives another answer than CONCURRENT_TRANSACTIONS. */
+  /** The `WEDGED` that was found, until the coordinator returns anything but CONCURRENT_TRANSACTIONS. */
   get error(): CoordinationError | undefined {
     return this.#found?.busySince === this.#busySince ? this.#found?.error : undefined
   }

@@ -1,13 +1,13 @@
 /**
  * Chooses the size of the next Fetch of a read. Pure.
  *
- * Answers with records must be small, because decoded records take several times their bytes. Markers take no memory,
- * and an hour of them in small answers would cost hundreds of round trips.
+ * Responses with records must be small, because decoded records take several times their bytes. Markers take no memory,
+ * and an hour of them in small responses would cost hundreds of round trips.
  */
 import type { FetchedBatch } from '../../kafka/requests/record-types.js'
 
 const largestBytes = 4 * 1024 * 1024
-/** How long a large answer may take. It must stay far below the request timeout on a slow link. */
+/** How long a large response may take. It must stay far below the request timeout on a slow link. */
 const responseMs = 200
 
 export interface LastFetch {

@@ -22,7 +22,7 @@ export interface ReadProgress {
 
 /** The read of one partition. */
 export interface FirstRead {
-  /** An answer of `bytes` has brought the read to `position`. */
+  /** A response of `bytes` has brought the read to `position`. */
   advance(position: bigint, bytes: number): void
   /** The read is complete, or was given up. */
   end(): void
@@ -98,7 +98,7 @@ export class FirstReads {
     return {
       advance: (position, bytes) => {
         const passed = left - Math.max(0, Number(end - position))
-        // A read that needs a single answer is an ordinary request, and moves no deadline.
+        // A read that needs a single response is an ordinary request, and moves no deadline.
         if (isOver || passed === offsets) return
         left -= passed
         read.bytes += bytes

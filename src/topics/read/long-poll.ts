@@ -15,10 +15,10 @@ export interface FetchTarget {
 
 /** How long a broker may hold a Fetch while there is nothing new. */
 export const longPollMs = 5_000
-/** How long a poll rests behind an answer that nobody waits for. */
+/** How long a poll rests behind a response that nobody waits for. */
 export const restMs = 20
 /**
- * Decoded records take several times their bytes. Those of larger answers outlive the young generation, and the heap
+ * Decoded records take several times their bytes. Those of larger responses outlive the young generation, and the heap
  * grows by hundreds of megabytes.
  */
 const fetchBytes = 256 * 1024

@@ -20,8 +20,8 @@ export interface FoundRecord extends FetchedRecord {
   /** The newest timestamp of its batch, in ms since 1970. */
   readonly timestamp: number
   /**
-   * The timestamp of the record's marker, or of the record outside a transaction. Undefined if the answer ended before
-   * the marker.
+   * The timestamp of the record's marker, or of the record outside a transaction. Undefined if the response ended
+   * before the marker.
    */
   readonly markerTimestamp: number | undefined
 }
@@ -39,11 +39,11 @@ interface Lookups extends TopicPartition {
   later: PendingLookup[]
 }
 
-/** Estimates of a partition's batch and record sizes, from earlier Fetch answers. */
+/** Estimates of a partition's batch and record sizes, from earlier Fetch responses. */
 interface Sizes {
   /** Enough for one batch. */
   leastBytes: number
-  /** Of the last answer. Undefined before the first. */
+  /** Of the last response. Undefined before the first. */
   bytesPerOffset: number | undefined
 }
 
@@ -57,7 +57,7 @@ const bytesPerRequest = 128 * 1024
 const maxOffsetsAtOnce = 128
 /** With one lane, a partition would give one scattered record in each round trip. All lanes share one connection. */
 const lanes = 8
-/** So many offsets in a row have the same lane, so that neighbours still share an answer. */
+/** So many offsets in a row have the same lane, so that neighbours still share a response. */
 const offsetsPerStripe = 4_096
 
 export class RecordLookup {
@@ -78,7 +78,7 @@ export class RecordLookup {
   /**
    * Resolves with undefined if the log no longer has the record. `offset` must be below the high watermark.
    *
-   * @throws the signal's reason; `UNAUTHORIZED`, `TOPIC`; `TRANSPORT` if Kafka does not answer for two request
+   * @throws the signal's reason; `UNAUTHORIZED`, `TOPIC`; `TRANSPORT` if Kafka does not respond for two request
    *   timeouts, or if the record's turn comes after `expiresAt`.
    */
   find(partition: number, offset: bigint, expiresAt: number): Promise<FoundRecord | undefined> {
@@ -142,13 +142,13 @@ export class RecordLookup {
     if (dispositionOf('Fetch', found.errorCode) === 're-read') return pass.pop()?.resolve(undefined)
     checkCode(this.#cluster, lookups, 'Fetch', found.errorCode)
     const settled = settle(lookups, needs.length, found.batches)
-    // Only the first partition of an answer gets a batch that is larger than what was asked for.
+    // Only the first partition of a response gets a batch that is larger than what was asked for.
     if (settled === 0 && bytes === maxBytes) throw new OperatingFailure('Fetch returned no batch')
     if (settled === 0) sizes.leastBytes = Math.min(Math.floor(1.5 * bytes), maxBytes)
     const [first, last] = [found.batches[0], found.batches.at(-1)]
     if (first === undefined || last === undefined || last.lastOffset + 1n >= found.highWatermark) return
     sizes.bytesPerOffset = bytes / Number(last.lastOffset - first.baseOffset + 1n)
-    // One large batch must not make all later answers large.
+    // One large batch must not make all later responses large.
     if (4 * bytes < found.batches.length * sizes.leastBytes)
       sizes.leastBytes = Math.max(minBytes, Math.floor(0.9 * sizes.leastBytes))
   }
@@ -172,7 +172,7 @@ function keyOf({ partition, lane }: Pick<Lookups, 'partition' | 'lane'>): number
   return partition * lanes + lane
 }
 
-/** The size of an answer that reaches from the first of these rising offsets over all that follow it closely. */
+/** The size of a response that reaches from the first of these rising offsets over all that follow it closely. */
 function bytesFor(offsets: readonly bigint[], { leastBytes, bytesPerOffset }: Sizes): number {
   if (bytesPerOffset === undefined) return leastBytes
   let bytes = leastBytes

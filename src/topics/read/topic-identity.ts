@@ -2,8 +2,8 @@
  * Checks that a topic is still the one that was read: that it exists, was not made again, and has no more partitions
  * than before.
  *
- * Offsets, and so terms, are comparable only while that holds. Each Metadata answer counts, whoever asked for it;
- * without one, the check asks every 10 s. A change is reported once answers have shown it for 2 s.
+ * Offsets, and so terms, are comparable only while that holds. Each Metadata response counts, whoever asked for it;
+ * without one, the check asks every 10 s. A change is reported once responses have shown it for 2 s.
  */
 import { isCoordinationError } from '../../base/errors.js'
 import type { Timer } from '../../base/runtime.js'
@@ -40,7 +40,7 @@ export class TopicIdentityCheck {
   readonly #changed: (change: TopicChange) => void
   #timer: Timer | undefined
   #isStopped = false
-  /** When the first of the answers that show the change without a break was asked for, in monotonic ms. */
+  /** When the first of the responses that show the change without a break was asked for, in monotonic ms. */
   #changedSince: number | undefined
 
   /** `changed` is called at most once, and ends the watch. */
@@ -60,7 +60,7 @@ export class TopicIdentityCheck {
     this.#timer?.cancel()
   }
 
-  /** Whether the newest answer shows the same topic. Reports a change that has lasted. */
+  /** Whether the newest response shows the same topic. Reports a change that has lasted. */
   isSame(): boolean {
     const { metadata } = this.#cluster
     const { topic, identity } = this.#options
@@ -71,7 +71,7 @@ export class TopicIdentityCheck {
       return true
     }
     this.#changedSince ??= lookup.askedAt
-    // Measured between answers, not by the clock: a stale answer proves no more when no other follows it.
+    // Measured between responses, not by the clock: a stale response proves no more when no other follows it.
     if (lookup.askedAt - this.#changedSince >= metadataLagMs && !this.#isStopped) {
       this.stop()
       this.#changed(change)
@@ -90,7 +90,7 @@ export class TopicIdentityCheck {
     const { topic, identity } = this.#options
     if (identity.topicId === undefined) return
     await retryRequest(runtime, readingOf({ topic }), deadline, async () => {
-      // The answers of earlier attempts count towards the report of a change, which aborts `stopped`.
+      // The responses of earlier attempts count towards the report of a change, which aborts `stopped`.
       this.isSame()
       stopped.throwIfAborted()
       const { topics } = await atLeader(this.#cluster, { topic, partition }, deadline, ({ node }, options) =>

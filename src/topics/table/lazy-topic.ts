@@ -53,7 +53,7 @@ export class LazyTopic<Reader> {
     const { metadata } = cluster
     // Ignore a failure here: `open` asks again, and reports any permanent error.
     const lookup = await metadata.fetchMetadata(topic(), cluster.deadline(1)).catch(() => undefined)
-    // Metadata does not remember the answer of a broker that may not have heard of any topic yet.
+    // Metadata does not remember the response of a broker that may not have heard of any topic yet.
     return lookup?.kind === 'absent' && metadata.latestLookup(topic())?.found === 'absent'
   }
 

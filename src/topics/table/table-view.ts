@@ -160,7 +160,7 @@ export class TableView<View, Key> {
 
   /**
    * Resolves when the marker of this producer's rows up to `offset` has been read. Only then does the view show whether
-   * they were committed, whatever the broker answered. Throws as `readToEnd`.
+   * they were committed, whatever the broker responded. Throws as `readToEnd`.
    */
   readMarker(producerId: bigint, offset: bigint, deadline: Deadline): Promise<void> {
     return this.#place.tailer.readTo(this.partition, offset, deadline, producerId)

@@ -55,7 +55,7 @@ export function bytesOfBatch(batch: ProducedBatch): Buffer {
   return bytes
 }
 
-/** Lets `bytesOfBatch` answer at once for a batch that is not to be compressed. */
+/** Lets `bytesOfBatch` return at once for a batch that is not to be compressed. */
 export function encodeAhead(batch: ProducedBatch): void {
   if (batch.compression === undefined) bytesOfBatch(batch)
 }

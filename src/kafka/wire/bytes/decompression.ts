@@ -30,7 +30,7 @@ export function entryCounter(compressedLength: number): CountEntries {
   }
 }
 
-/** The memory that the compressed batches of one request or answer have taken so far. */
+/** The memory that the compressed batches of one request or response have taken so far. */
 export interface Decompressed {
   bytes: number
 }
@@ -138,7 +138,7 @@ async function zstd(bytes: Buffer, decoders: Decoders): Promise<Uint8Array> {
   const decoder = new (await load('zstd', 'zstddec')).ZSTDDecoder()
   await decoder.init()
   const plain = decoder.decode(bytes, longestDecompressed)
-  // The package answers every failure with no bytes.
+  // The package returns an empty result for every failure.
   if (plain.length === 0)
     throw new MalformedError(`it is damaged, or decompresses to more than ${longestDecompressed} bytes`)
   return plain

@@ -107,8 +107,8 @@ export class RecordBuffer implements EncodedRecords {
   }
 
   /**
-   * Lets other batches use the memory, unless it is pinned. Call it only after the batch's last request was answered
-   * (I9, unknown outcome).
+   * Lets other batches use the memory, unless it is pinned. Call it only after the batch's last request has its
+   * response (I9, unknown outcome).
    */
   recycle(): void {
     if (!this.isPinned) giveBack(this.memory)

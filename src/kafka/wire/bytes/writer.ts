@@ -2,7 +2,7 @@
  * Writes Kafka's wire types into a buffer that grows.
  *
  * It knows no message, and what it writes depends on its calls alone. A number outside its field's range throws a
- * `RangeError`: that is a caller's fault, never an answer's.
+ * `RangeError`: that is a caller's bug, and no response can cause it.
  */
 import { putUnsignedVarint } from './varint.js'
 

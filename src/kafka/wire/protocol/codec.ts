@@ -1,12 +1,12 @@
 /**
- * What a codec is: one description of an API for a range of versions, its request written and its answer read.
+ * What a codec is: one description of an API for a range of versions, its request written and its response read.
  *
  * Interface only. No version of a range raises the producer epoch (I4, constant token).
  */
 import type { ApiName, ApiRange, ApiRequest, ApiResponse } from '../../requests/api-table.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'
 
-/** An answer and for how long the broker asks this connection to send nothing (a quota, KIP-219). */
+/** A response and for how long the broker asks this connection to send nothing (a quota, KIP-219). */
 export interface Decoded<Response> {
   readonly throttleMs: number
   readonly response: Response
@@ -18,6 +18,6 @@ export interface ApiCodec<A extends ApiName> extends ApiRange {
   readonly flexibleFrom: number
   /** Writes the request's body, without its header. */
   readonly encodeRequest: (writer: FieldWriter, request: ApiRequest<A>, version: number) => void
-  /** Reads the answer's body, without its header. Throws `MalformedError`. */
+  /** Reads the response's body, without its header. Throws `MalformedError`. */
   readonly decodeResponse: (reader: FieldReader, version: number, request?: ApiRequest<A>) => Decoded<ApiResponse<A>>
 }

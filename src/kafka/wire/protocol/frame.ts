@@ -1,7 +1,7 @@
 /**
- * Frames: the size and the headers around a request's and an answer's body.
+ * Frames: the size and the headers around a request's and a response's body.
  *
- * An answer that leaves bytes unread is malformed, because then the versions of both ends differ.
+ * A response that leaves bytes unread is malformed, because then the versions of both ends differ.
  */
 import type { ApiName, ApiRequest, ApiResponse } from '../../requests/api-table.js'
 import { FieldReader, FieldWriter } from '../bytes/fields.js'
@@ -24,7 +24,7 @@ export function encodeFrame<A extends ApiName>(
   return writer.parts()
 }
 
-/** The answer in `payload`, which begins behind the correlation id. Throws `MalformedError`. */
+/** The response in `payload`, which begins behind the correlation id. Throws `MalformedError`. */
 export function decodePayload<A extends ApiName>(
   codec: ApiCodec<A>,
   version: number,

@@ -4,9 +4,9 @@ import type { MetadataPartition } from '../../requests/api-table.js'
 import type { FieldReader } from '../bytes/fields.js'
 import type { ApiCodec } from './codec.js'
 
-/** Asked by name; and what is answered where a topic has no id. */
+/** The topic id in a request by name, and in the response for a topic that has no id. */
 const noTopicId = '0'.repeat(32)
-/** What is answered where the operations were not asked for. */
+/** The value that the broker returns if the request did not ask for the authorized operations. */
 const notAsked = -(2 ** 31)
 
 export const metadata: ApiCodec<'Metadata'> = {

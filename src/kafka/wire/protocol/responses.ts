@@ -11,7 +11,7 @@ export function decodeErrorCode(reader: FieldReader): Decoded<{ errorCode: numbe
   return { throttleMs, response }
 }
 
-/** The entry of a list that answers a request for one `what`. */
+/** The entry of the list in the response to a request for one `what`. */
 export function onlyOne<Entry>(what: string, entries: readonly Entry[]): Entry {
   const [entry] = entries
   if (entry !== undefined && entries.length === 1) return entry

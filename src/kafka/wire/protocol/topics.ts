@@ -35,7 +35,7 @@ export function decodeTopicErrors(reader: FieldReader): Decoded<{ topics: TopicE
   return { throttleMs, response: { topics } }
 }
 
-/** The partitions in an answer about one topic: none where the broker left the topic out. */
+/** The partitions in a response about one topic: none where the broker left the topic out. */
 export function readPartitionsOfOneTopic<Partition>(
   reader: FieldReader,
   readPartition: (reader: FieldReader) => Partition,
