@@ -1,9 +1,9 @@
 /**
  * Whether a token is the role's current one, as far as the log and one lookup can tell.
  *
- * Three-valued, because other ports' epochs rise with each commit while their leases keep the minted pair. A healthy
- * leader is never called superseded, and a fenced or sealed one never current. It informs; the broker alone decides
- * (I1, newest epoch).
+ * Three-valued, because other ports' epochs rise with each commit while their leases keep the epoch of the bump. A
+ * healthy leader is never called superseded, and a fenced or sealed one never current. It informs; the broker alone
+ * decides (I1, newest epoch).
  */
 import type { FencingToken } from '../format/token.js'
 import { isOwnCommit, type Lookup, referenceOf } from './lookup.js'
@@ -36,10 +36,10 @@ export function authorityOf(
       lookup.producerId === idAndEpoch.producerId ? lookup.producerEpoch - idAndEpoch.producerEpoch : undefined
     if (aboveLease === 0) return 'current'
     if (risesPerCommit) return aboveLease === 1 && isOwnCommit(lookup.state) ? 'current' : 'unknown'
-    // A lease that came after the lookup was sent may be of a mint that the lookup did not see.
+    // A lease that came after the lookup was sent may stem from an epoch bump that the lookup did not see.
     return lookup.sentAt >= lease.receivedAt ? 'superseded' : 'unknown'
   }
-  // The role's lease is not of this token: it was minted and has not led yet, or it sealed a resignation.
+  // The role's lease is not of this token: the token's owner has not led yet, or the token sealed a resignation.
   if (above === 0) return 'unknown'
   // Ids never come back, so the coordinator's own is the later one, however small.
   if (above === undefined) return lookup.sentAt >= (lease?.receivedAt ?? lookup.sentAt) ? 'superseded' : 'unknown'

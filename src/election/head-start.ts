@@ -34,9 +34,9 @@ export function holderHasReturned(state: RoleState | undefined): boolean {
 }
 
 /**
- * Whether the former leader may mint at once over a stranger's mint in that state. A mint that was sent during an
- * outage is applied after it, and its sender then yields without a write. A stranger that writes is a successor. The
- * count of the own mints stops a former leader that cannot commit.
+ * Whether the former leader may bump the epoch at once, although a stranger has bumped it and left that state. A bump
+ * that was sent during an outage is applied after it, and its sender then yields without a write. A stranger that
+ * writes is a successor. A limit on its own bumps stops a former leader that cannot commit.
  */
 export function mayOvertake(transactionState: string | undefined, ownBumps: number): boolean {
   return ownBumps < maxHeadStarts && transactionState !== 'Ongoing' && transactionState !== 'CompleteCommit'

@@ -1,6 +1,6 @@
 /**
- * Compares a lookup with the log: a challenger may mint when the coordinator knows no more than the log shows (I10,
- * fresh knowledge).
+ * Compares a lookup with the log: a challenger may bump the epoch when the coordinator knows no more than the log shows
+ * (I10, fresh knowledge).
  *
  * A lookup is the response to a DescribeTransactions of the role, sent after the log was read. It prevents needless
  * take-overs; safety does not rest on it (I1, newest epoch).
@@ -24,9 +24,9 @@ export interface Lookup {
 }
 
 /**
- * - `mint`: the coordinator agrees with the log.
+ * - `bump`: the coordinator agrees with the log.
  * - `repeat-lookup`: the coordinator is finishing a transaction; repeat the lookup on the schedule of a retried 51.
- * - `stranger`: the log does not explain the coordinator's pair, so another process minted just now; see
+ * - `stranger`: the log does not explain the coordinator's pair, so another process bumped the epoch just now; see
  *   `judgeStranger`.
  */
 export type LookupVerdict = 'bump' | 'repeat-lookup' | 'stranger'
@@ -63,8 +63,8 @@ export function judgeLookup(
   }
   if (isBeingFinished(lookup)) return 'repeat-lookup'
   if (lease === undefined) {
-    // The role was resigned long ago and its records are compacted away. Empty or Ongoing shows a member that minted
-    // and has not committed yet.
+    // The role was resigned long ago and its records are compacted away. Empty or Ongoing shows a member that bumped
+    // the epoch and has not committed yet.
     return lookup.state === 'CompleteCommit' || lookup.state === 'CompleteAbort' ? 'bump' : 'stranger'
   }
   const { idAndEpoch, risesPerCommit } = referenceOf(lease, context.transactionVersion)
@@ -81,8 +81,8 @@ export function judgeLookup(
 const shortestLookupLimitMs = 100
 
 /**
- * The maximum age, in ms, of a lookup and the ListOffsets before it when a mint is sent (I10, fresh knowledge). Within
- * one stagger the next member may have taken over, so a lookup is not used for longer.
+ * The maximum age, in ms, of a lookup and the ListOffsets before it when an epoch bump is sent (I10, fresh knowledge).
+ * Within one stagger the next member may have taken over, so a lookup is not used for longer.
  */
 export function freshnessLimits(
   fastestLookupMs: number,
@@ -97,8 +97,8 @@ export function freshnessLimits(
 }
 
 /**
- * Whether a mint may be sent (I10, fresh knowledge), by the ms since the lookup was sent and since the ListOffsets was
- * sent that fixed the end of the log before it.
+ * Whether an epoch bump may be sent (I10, fresh knowledge), by the ms since the lookup was sent and since the
+ * ListOffsets was sent that fixed the end of the log before it.
  */
 export function isFresh(
   ages: { readonly lookupMs: number; readonly endMs: number },
@@ -125,7 +125,7 @@ export function referenceOf(
 
 /**
  * Whether the last transaction under `pair` may have been aborted by timeout, which raises the epoch once. It is no
- * proof: a challenger's first step looks the same, and so does another client that minted and then aborted.
+ * proof: a challenger's first step looks the same, and so does another client that bumped the epoch and then aborted.
  */
 export function isTimeoutAbort(lookup: Lookup, idAndEpoch: ProducerIdAndEpoch): boolean {
   return (
@@ -137,8 +137,8 @@ export function isTimeoutAbort(lookup: Lookup, idAndEpoch: ProducerIdAndEpoch): 
 }
 
 /**
- * Whether the pair minted after `lookup` must be minted once more (I3, own token). A deposed client that sends EndTxn 5
- * is handed the epoch after its own. So one mint is enough only if there is no epoch before, or if a committed record
+ * Whether the epoch bump after `lookup` needs a second one (I3, own token). A deposed client that sends EndTxn 5
+ * is handed the epoch after its own. So one bump is enough only if there is no epoch before, or if a committed record
  * shows that it belongs to this library, which never uses that version. `lease` is what the lease key held at the
  * lookup.
  */
@@ -151,8 +151,8 @@ export function needsSecondBump(lease: LeaseEntry | undefined, lookup: Lookup, b
 }
 
 /**
- * Whether an epoch one above the lease comes from the holder's own commit. After another member's mint the state is
- * Empty.
+ * Whether an epoch one above the lease comes from the holder's own commit. After another member's epoch bump the state
+ * is Empty.
  */
 export function isOwnCommit(state: string): boolean {
   return state === 'CompleteCommit' || state === 'Ongoing' || state === 'PrepareCommit'

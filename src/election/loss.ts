@@ -26,7 +26,7 @@ export interface Successor {
 
 /**
  * - `superseded`: a greater incarnation of the own id is at work.
- * - `fenced`: a counted record of a later mint stands above the own last lease.
+ * - `fenced`: a counted record of a later epoch bump stands above the own last lease.
  * - `look`: a record under a producer id that no lookup has named stands there; apply a lookup, then ask again.
  * - `renew`: something else was written under the role's lease key; renew at once and let the broker decide.
  */

@@ -1,9 +1,9 @@
 /**
- * How long a challenger waits for a stranger: a process that minted just now, so that the coordinator has a pair which
- * the log does not explain.
+ * How long a challenger waits for a stranger: a process that bumped the epoch just now, so that the coordinator has a
+ * pair which the log does not explain.
  *
- * The stranger gets time to write its first lease. The wait is limited, so that a process which keeps minting without
- * a lease does not block the role. Only for lookups that `judgeLookup` calls `stranger`.
+ * The stranger gets time to write its first lease. The wait is limited, so that a process which keeps bumping the epoch
+ * without a lease does not block the role. Only for lookups that `judgeLookup` calls `stranger`.
  */
 import type { ProducerIdAndEpoch } from './lease-entry.js'
 import type { Lookup } from './lookup.js'
@@ -20,7 +20,7 @@ export interface StrangerMemory {
   readonly stoodLongEnough: boolean
 }
 
-/** `mint` in this tick, or `wait` until that monotonic instant (or a new record of the role) for another lookup. */
+/** `bump` in this tick, or `wait` until that monotonic instant (or a new record of the role) for another lookup. */
 export interface StrangerJudgement {
   readonly verdict: 'bump' | 'wait'
   readonly until: number
@@ -34,7 +34,7 @@ const standMs = 1000
  * What to do about `lookup`, asked in the tick of its response. The caller must have read the log to its end since the
  * previous lookup. Otherwise the stranger's lease could be in the log, unread.
  *
- * `mint` when the same pair was in two earlier lookups at least 1 s apart, the log was read to its end after each,
+ * `bump` when the same pair was in two earlier lookups at least 1 s apart, the log was read to its end after each,
  * neither partition nor coordinator gave an error since, and the pair is still there; or one lease length after the
  * later of the slot and the first stranger.
  */

@@ -2,8 +2,8 @@
  * Leaves a role vacant: commits the tombstones of its lease and of the holder's registration, so that the next member
  * leads at once.
  *
- * It writes under a pair that this process has just minted and never handed out, so nothing else can be in that
- * transaction. It must not mint.
+ * It writes under an epoch that this process has just got and has never handed out, so nothing else can be in that
+ * transaction. It must not bump the epoch.
  */
 
 import type { Incarnation } from '../format/headers.js'

@@ -174,7 +174,7 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
     const tailer = await tail(spec, 'poll', cluster.growingDeadline(2))
     return new CoordinationLog(tailer, runtime, diagnostics, {
       afterMs: Math.max(shortestRoleMemoryMs, 10 * settings.policy.leaseMs),
-      // Without its tombstone, the next campaign for a role of this client would need a second mint.
+      // Without its tombstone, the next campaign for a role of this client would need a second epoch bump.
       keeps: (role) => memory.incarnations.has(role),
       forgotten: (role) => {
         coordinators.forgetAllOf(transactionKey(role))

@@ -284,7 +284,7 @@ export class CoordinationLog {
     }
   }
 
-  /** Says that `producerId` is the role's own, because this process minted it. */
+  /** Says that `producerId` is the role's own, because this process's epoch bump returned it. */
   nameProducer(role: Role, producerId: bigint): void {
     this.#update(role, (state) => nameProducer(state, producerId))
   }

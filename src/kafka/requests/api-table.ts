@@ -78,7 +78,7 @@ export interface TransactionDescription extends TransactionIdentity {
    */
   readonly state: string
   readonly timeoutMs: number
-  /** -1 when no transaction was begun since the last mint. */
+  /** -1 when no transaction was begun since the last epoch bump. */
   readonly startTimeMs: bigint
   readonly topics: readonly TopicPartitions[]
 }
@@ -171,7 +171,7 @@ export interface ApiTable {
       readonly coordinators: readonly { readonly key: string; readonly errorCode: number; readonly node: Node }[]
     }
   }
-  /** Producer id and epoch -1 = a plain mint; a pair = a conditional mint (I3, own token). */
+  /** With producer id and epoch -1, the epoch bump is plain. With others, it is conditional on them (I3, own token). */
   InitProducerId: {
     request: TransactionIdentity & {
       /** Asks for a producer id and a new epoch, which fences the previous producer. */

@@ -1,8 +1,6 @@
 /**
- * The mints that make a token which this process alone holds (I3, own token): a plain one, then a compare-and-swap on
- * the pair that the first one returned.
- *
- * It must not decide whether to mint: a challenge decides by the rules, an operator without them.
+ * Gets a token that this process alone holds (I3, own token): a plain epoch bump, then a compare-and-swap on the epoch
+ * that it returned. The caller decides whether to bump: a challenge by the rules, an operator without them.
  */
 import type { Coordinators } from './coordinator.js'
 import type { Deadline } from './deadline.js'
@@ -10,16 +8,16 @@ import { type BumpLock, bumpExpecting, type EpochBumps, type ProducerIdAndEpoch 
 
 export type Bumped =
   | { readonly kind: 'bumped'; readonly idAndEpoch: ProducerIdAndEpoch }
-  /** Somebody else minted after the first mint. The old token is dead all the same. */
+  /** Somebody else bumped the epoch after our first bump. The old token is dead all the same. */
   | { readonly kind: 'overtaken' }
   /** The coordinator is finishing a transaction: repeat the lookup. */
   | { readonly kind: 'busy' }
-  /** Nothing was minted, or a response was lost: back off, then repeat the lookup. */
+  /** The epoch was not bumped, or a response was lost: back off, then repeat the lookup. */
   | { readonly kind: 'failed'; readonly cause: unknown }
 
 /**
  * Bumps the epoch right after a lookup's response, under the same lock: twice, unless the first epoch `isEnough`. The
- * first mint is written in the tick of this call (I10, fresh knowledge). `secondDeadline` is called once the first has
+ * first bump is written in the tick of this call (I10, fresh knowledge). `secondDeadline` is called once the first has
  * deposed whoever led.
  */
 export async function bumpTwice(

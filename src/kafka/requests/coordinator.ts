@@ -2,7 +2,7 @@
  * Requests to the coordinator of a group or a transactional id: finds that broker, remembers it, and repeats each
  * request until a final response or the end of its time.
  *
- * Only for requests that are safe to repeat. A plain mint is not: see `epoch-bump.ts`.
+ * Only for requests that are safe to repeat. A plain epoch bump is not: see `epoch-bump.ts`.
  */
 import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
 import { entryOf } from '../../base/maps.js'

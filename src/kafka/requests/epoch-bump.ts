@@ -1,8 +1,7 @@
 /**
- * Lookups, mints and seals: the `mint` channel's requests. Callers take turns, so each broker has one in flight.
- *
- * A plain mint is written in the tick of its call or not at all, and is never repeated (I10, fresh knowledge). The
- * caller decides whether to mint, in the tick in which a lookup's response arrives.
+ * Sends lookups, epoch bumps and seals on the `mint` channel. Callers hold a lock, so each broker has one request in
+ * flight. A plain bump is written in the tick of its call or not at all, and is never repeated (I10, fresh knowledge).
+ * The caller decides whether to bump in the tick in which a lookup's response arrives.
  */
 
 import { entryOf } from '../../base/maps.js'
@@ -42,7 +41,7 @@ export type BumpOutcome =
   | { readonly kind: 'bumped'; readonly idAndEpoch: ProducerIdAndEpoch }
   /** The coordinator is finishing another transaction: repeat the lookup. */
   | { readonly kind: 'repeat-lookup' }
-  /** Repeat the lookup after a back-off. Nothing was minted, unless `unknown`: then the response was lost. */
+  /** Repeat the lookup after a back-off. The epoch was not bumped, unless `unknown`: then the response was lost. */
   | { readonly kind: 'failed'; readonly unknown: boolean; readonly cause: unknown }
 
 /** Seals go before challenges in the queue for a turn. */
@@ -73,8 +72,8 @@ interface ClusterParts {
 /** Hands out turns on the `mint` channel of each broker. */
 export class EpochBumps {
   /**
-   * The pair that this process minted last for each id, until a lease is committed under it. Such a pair is no
-   * stranger's.
+   * The result of this process's last epoch bump for each id, until a lease is committed under it. It keeps the process
+   * from taking its own bump for a stranger's.
    */
   readonly unusedEpochs: Map<string, ProducerIdAndEpoch> = new Map()
   readonly #cluster: ClusterParts
@@ -94,7 +93,7 @@ export class EpochBumps {
 
   /**
    * Waits for the `mint` channel of the role's coordinator. The caller must `release()` the turn. `prepare` is called
-   * when the turn before this one sends its mint and is nearly over: start there what needs no turn.
+   * when the turn before this one sends its epoch bump and is nearly over: start there what needs no turn.
    */
   async takeLock(
     role: string,
@@ -240,10 +239,10 @@ export class BumpLock {
   }
 
   /**
-   * Sends one mint in this tick, or nothing where the channel is not idle (I10, fresh knowledge). Never repeated: each
-   * would depose again. It is a plain one, unless a pair is `expected`.
+   * Sends one epoch bump in this tick, or nothing where the channel is not idle (I10, fresh knowledge). Never repeated:
+   * each would depose again. It is a plain one, unless a pair is `expected`.
    *
-   * @throws CoordinationError when no mint can succeed.
+   * @throws CoordinationError when no epoch bump can succeed.
    */
   async bump(transactionTimeoutMs: number, expiresAt: number, expected?: ProducerIdAndEpoch): Promise<BumpOutcome> {
     const attempted = { operation: 'Write', resource: `transactional id '${this.#role}'` }
@@ -285,10 +284,10 @@ export class BumpLock {
 }
 
 /**
- * A conditional mint: it succeeds only if `expected`, a pair that this caller alone holds, is current (I3, own token).
- * The second mint after a plain one, and the seal. It is repeated until the coordinator responds, which is safe: a
- * repetition of a success returns the same new pair. Undefined = somebody else minted, or the coordinator no longer
- * knows the pair.
+ * A conditional epoch bump: it succeeds only if `expected`, a pair that this caller alone holds, is current (I3, own
+ * token). It serves as the second bump after a plain one, and as the seal. It is repeated until the coordinator
+ * responds, which is safe: a repetition of a success returns the same new pair. Returns undefined if we were already
+ * fenced, or if the coordinator no longer knows the producer id.
  *
  * @throws Unanswered when the deadline passes first.
  */

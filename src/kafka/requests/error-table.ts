@@ -330,7 +330,7 @@ export function refusalError(api: ApiName, code: number, attempted: Attempted): 
   return coordinationError('TRANSPORT', message, { retriable, kafkaCode: code })
 }
 
-/** Healthy brokers give these while a coordinator loads or moves, and to the first mint after their start. */
+/** Healthy brokers give these while a coordinator loads or moves, and to the first epoch bump after their start. */
 const coordinatorCodes: ReadonlySet<unknown> = new Set([14, 15, 16])
 
 export function isCoordinatorUnready(error: unknown): boolean {

@@ -81,7 +81,7 @@ export async function asHanging(
 }
 
 /**
- * Aborts an empty transaction under a freshly minted pair. Its markers abort whatever the producer id has left open in
+ * Aborts an empty transaction under a freshly bumped epoch. Its markers abort whatever the producer id has left open in
  * the partitions. A commit would free readers too, but might show them a part of an aborted transaction.
  *
  * @throws TransactionFailure

@@ -17,9 +17,9 @@ import { retry } from './retry.js'
 const freshLookupMs = 250
 
 /**
- * Sends a conditional mint with the own pair (I3, own token). It aborts an open transaction with markers of the next
- * epoch. The mint would also abort a successor's transaction, so it needs a fresh lookup, and a lost one is not
- * repeated. Undefined = the pair was not current.
+ * Sends a conditional epoch bump with the own pair (I3, own token). It aborts an open transaction with markers of the
+ * next epoch. The bump would also abort a successor's transaction, so it needs a fresh lookup, and a lost one is not
+ * repeated. Returns undefined if we were already fenced.
  *
  * @throws LookupFailure when the deadline passes first.
  */
@@ -37,7 +37,7 @@ export function raiseEpoch(
       const limitMs = Math.max(freshLookupMs, 2 * (lock.fastestLookupMs ?? 0))
       const askedAt = instantOf(runtime)
       const { found, state, producerId, producerEpoch } = await lock.describeTransaction(deadline)
-      // A mint that failed with code 15 or 16 may have raised the epoch all the same.
+      // An epoch bump that failed with code 15 or 16 may have raised the epoch all the same.
       if (!found || producerId !== idAndEpoch.producerId || producerEpoch !== idAndEpoch.producerEpoch) return outcome
       const isStale = longestSince(runtime, askedAt) > limitMs
       if (isStale || state.startsWith('Prepare') || isPast(runtime, deadline)) throw notRaised()

@@ -428,7 +428,7 @@ export class Transaction {
       })
       return
     }
-    // No EndTxn, even if this mint is lost: the next mint and the transaction's timeout raise the epoch too.
+    // Send no EndTxn, even if this epoch bump is lost: the next bump and the transaction's timeout raise the epoch too.
     const outcome = await raiseEpoch(this.#cluster, transactionalId, idAndEpoch, deadline).catch((error: unknown) => {
       throw asFailure(error)
     })

@@ -1,9 +1,9 @@
 /**
  * Records the signs of an outage of Kafka that one campaign has seen since the role's lease was last live.
  *
- * A standby stops minting during an outage, because its mint would be applied when the cluster returns, before the
- * former leader's. It probes with a write that changes nothing, and the head start (`election/head-start.ts`) counts
- * from its response.
+ * A standby does not bump the epoch during an outage, because its bump would be applied when the cluster returns,
+ * before the former leader's. It probes with a write that changes nothing, and the head start
+ * (`election/head-start.ts`) counts from its response.
  */
 
 import { briefStallMs, headStartMs, holderHasReturned, maxHeadStarts, stallMs } from '../../election/head-start.js'

@@ -61,8 +61,8 @@ export async function describeRole(
 }
 
 /**
- * As `describeRole`. `isExplained`: the log accounts for everything that the coordinator shows; no mint without a
- * record is left over.
+ * As `describeRole`. `isExplained`: the log accounts for everything that the coordinator shows; no epoch bump lacks its
+ * record.
  */
 export async function observeRole(
   services: Services,

@@ -1,8 +1,7 @@
 /**
- * Ends a term for an operator: two mints, after which the holder's token is dead, and the tombstones, which let the
- * next member lead at once.
- *
- * No rule is asked, because the operator wants the holder gone, healthy or not. It must not lead.
+ * Ends a term for an operator. Two epoch bumps invalidate the holder's token, and tombstones then let the next member
+ * lead at once. The rules of succession do not apply, because the operator wants the holder gone, healthy or not. It
+ * must not lead.
  */
 import { retriableError } from '../../base/errors.js'
 import { isBeingFinished } from '../../election/lookup.js'
@@ -36,12 +35,12 @@ export async function deposeHolder(
   try {
     const log = await services.log(deadline)
     const { status, isExplained } = await observeRole(services, role, deadline)
-    // There is nobody to depose, and a mint would make the next challenger wait for a stranger.
+    // There is nobody to depose, and an epoch bump would make the next challenger wait for a stranger.
     if (status.state === 'vacant' && isExplained) return status
     if (only !== undefined && status.token?.equals(only) !== true) return status
     const idAndEpoch = await bumpUntilResponse(services, role, deadline)
-    // Undefined: another member minted in between. That deposed the holder as well, and the next lease is that
-    // member's.
+    // Undefined if another member bumped the epoch in between. That deposed the holder as well, and the next lease is
+    // that member's.
     if (idAndEpoch !== undefined) await vacateDeposed(services, log, role, idAndEpoch)
     return status
   } catch (error) {
@@ -50,7 +49,7 @@ export async function deposeHolder(
   }
 }
 
-/** Deposes whoever holds the role, by two mints. Undefined = somebody else minted after the first one. */
+/** Deposes the role's holder with two epoch bumps. Returns undefined if somebody else bumped the epoch between them. */
 export async function bumpUntilResponse(
   services: Services,
   role: Role,
@@ -104,7 +103,7 @@ async function bumpUnderLock(
 }
 
 /**
- * The deadline for what follows the first mint. It ignores the caller's time and signal: the holder is deposed by
+ * The deadline for what follows the first epoch bump. It ignores the caller's time and signal: the holder is deposed by
  * then, and without tombstones the next member would wait for the lease to expire.
  */
 export function untilVacant({ cluster, settings }: Services): Deadline {
@@ -116,8 +115,8 @@ export function untilVacant({ cluster, settings }: Services): Deadline {
 }
 
 /**
- * Leaves the role vacant, also where no lease was left: a mint without a record after it would make the next challenger
- * wait.
+ * Leaves the role vacant, also where no lease was left: an epoch bump without a record after it would make the next
+ * challenger wait.
  */
 export async function vacateDeposed(
   services: Services,
@@ -136,7 +135,7 @@ export async function vacateDeposed(
   try {
     await vacate(services, log, role, idAndEpoch, { incarnation: undefined, member }, deadline)
   } catch (error) {
-    // The next leader minted before the tombstones were committed.
+    // The next leader bumped the epoch before the tombstones were committed.
     if (isFencedFailure(error)) return
     throw error
   }

@@ -57,7 +57,7 @@ export async function inquireFence(
 
 /**
  * A coordinator that has forgotten the transactional id proves nothing. An abort by timeout looks the same as an abort
- * that somebody's mint has caused, so it is believed only where a transaction can have been open for that long.
+ * that somebody's epoch bump has caused, so it is believed only where a transaction can have been open for that long.
  */
 function reasonOf(lookup: TransactionLookup, token: FencingToken, mayHaveTimedOut: boolean): FencedReason {
   if (!lookup.found) return 'unknown'

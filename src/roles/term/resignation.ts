@@ -15,13 +15,15 @@ import type { Services } from '../../services/services.js'
 import { vacate } from '../vacate.js'
 import type { WonTerm } from './won-term.js'
 
-/** Mints once more with the term's own pair as expected (I3, own token). Undefined = somebody else minted first. */
+/**
+ * Invalidates our token with a conditional InitProducerId (I3, own token). Returns undefined if we were already fenced.
+ */
 export async function seal(
   { epochBumps, coordinators, cluster }: Services,
   { role, token, epoch, policy }: WonTerm,
   deadline: Deadline,
 ): Promise<ProducerIdAndEpoch | undefined> {
-  // While a transaction is open, transaction version 0 rejects the seal as if somebody else had minted.
+  // While a transaction is open, transaction version 0 rejects the seal as if somebody else had bumped the epoch.
   await abortStrayTransaction(cluster, epoch, deadline)
   const lock = await epochBumps.takeLock(role, 'seal', deadline)
   try {

@@ -262,7 +262,7 @@ export class Term {
     this.#state.end(error)
   }
 
-  /** Ends the term because something that it wrote is in doubt; the next mint decides. */
+  /** Ends the term because one of its writes is in doubt. The next epoch bump settles that write. */
   abandonInDoubt(why: string, cause: unknown): void {
     this.#state.endInDoubt(why, cause)
   }
@@ -280,7 +280,7 @@ export class Term {
     switch (seen?.kind) {
       case 'superseded':
       case 'fenced': {
-        // During a resignation, the response to the seal shows whether somebody minted first.
+        // During a resignation, the response to the seal shows whether somebody bumped the epoch first.
         const error = lossError(this.#state.details, seen)
         if (error !== undefined && this.#resigning === undefined) this.#state.end(error)
         break

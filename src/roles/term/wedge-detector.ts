@@ -80,7 +80,7 @@ export class WedgeDetector {
   }
 
   /**
-   * Uses the `work` channel, because a waiting seal holds the `mint` turn. That is allowed where no mint follows.
+   * Uses the `work` channel, because a waiting seal holds the `mint` turn. That is allowed where no epoch bump follows.
    * Undefined where the coordinator is not finishing anything.
    */
   async #describeTransaction(): Promise<Unfinished | undefined> {

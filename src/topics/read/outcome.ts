@@ -1,8 +1,8 @@
 /**
  * Finds the outcome of a record whose transaction was not seen to end, from the marker behind it in the partition.
  *
- * It waits for the marker and does nothing to get one: a mint of the transactional id ends the transaction, and so does
- * the coordinator in time.
+ * It waits for the marker and does nothing to get one: an epoch bump of the transactional id ends the transaction, and
+ * so does the coordinator in time.
  */
 
 import { fetchAt, readingOf, type TopicPartition } from '../../kafka/requests/at-leader.js'
@@ -52,8 +52,8 @@ export async function outcomeOf(
 }
 
 /**
- * A transaction's own marker has the epoch of its records or the next one (KIP-890, or an abort by a mint). A later
- * marker decides the records of this partition too, but the transaction may have ended the other way in its other
+ * A transaction's own marker has the epoch of its records or the next one (KIP-890, or an abort by an epoch bump). A
+ * later marker decides the records of this partition too, but the transaction may have ended the other way in its other
  * partitions.
  */
 function outcomeBy(
