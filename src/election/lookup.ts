@@ -26,7 +26,7 @@ export interface Lookup {
 /**
  * - `bump`: the coordinator agrees with the log.
  * - `repeat-lookup`: the coordinator is finishing a transaction; repeat the lookup on the schedule of a retried 51.
- * - `stranger`: the log does not explain the coordinator's pair, so another process bumped the epoch just now; see
+ * - `stranger`: the log does not explain the coordinator's epoch, so another process bumped the epoch just now; see
  *   `judgeStranger`.
  */
 export type LookupVerdict = 'bump' | 'repeat-lookup' | 'stranger'
@@ -110,8 +110,8 @@ export function isFresh(
 }
 
 /**
- * The pair that a lookup is compared with. `risesPerCommit`: the lease may be of a client whose epoch rises at each
- * commit, so that the coordinator's epoch is one above the one in the header of its last record.
+ * The producer id and epoch that a lookup is compared with. `risesPerCommit`: the lease may be of a client whose epoch
+ * rises at each commit, so that the coordinator's epoch is one above the one in the header of its last record.
  */
 export function referenceOf(
   lease: LeaseEntry,
@@ -124,8 +124,9 @@ export function referenceOf(
 }
 
 /**
- * Whether the last transaction under `pair` may have been aborted by timeout, which raises the epoch once. It is no
- * proof: a challenger's first step looks the same, and so does another client that bumped the epoch and then aborted.
+ * Whether the last transaction under `idAndEpoch` may have been aborted by timeout, which raises the epoch once. It is
+ * no proof: a challenger's first step looks the same, and so does another client that bumped the epoch and then
+ * aborted.
  */
 export function isTimeoutAbort(lookup: Lookup, idAndEpoch: ProducerIdAndEpoch): boolean {
   return (

@@ -1,6 +1,6 @@
 /**
- * How long a challenger waits for a stranger: a process that bumped the epoch just now, so that the coordinator has a
- * pair which the log does not explain.
+ * How long a challenger waits for a stranger: a process that bumped the epoch just now, so that the coordinator has an
+ * epoch that the log does not explain.
  *
  * The stranger gets time to write its first lease. The wait is limited, so that a process which keeps bumping the epoch
  * without a lease does not block the role. Only for lookups that `judgeLookup` calls `stranger`.
@@ -14,7 +14,7 @@ export interface StrangerMemory {
   readonly since: number
   /** -1 and -1 when the coordinator did not know the id. */
   readonly idAndEpoch: ProducerIdAndEpoch
-  /** Monotonic ms of the first of the consecutive responses that showed this pair. */
+  /** Monotonic ms of the first of the consecutive responses that showed this producer id and epoch. */
   readonly stoodSince: number
   /** Whether the latest lookup came at least one second after that; it counts once the log was read again. */
   readonly stoodLongEnough: boolean
@@ -27,16 +27,16 @@ export interface StrangerJudgement {
   readonly memory: StrangerMemory
 }
 
-/** How long consecutive lookups must show the same pair. */
+/** How long consecutive lookups must show the same producer id and epoch. */
 const standMs = 1000
 
 /**
  * What to do about `lookup`, asked in the tick of its response. The caller must have read the log to its end since the
  * previous lookup. Otherwise the stranger's lease could be in the log, unread.
  *
- * `bump` when the same pair was in two earlier lookups at least 1 s apart, the log was read to its end after each,
- * neither partition nor coordinator gave an error since, and the pair is still there; or one lease length after the
- * later of the slot and the first stranger.
+ * `bump` when the same producer id and epoch were in two earlier lookups at least 1 s apart, the log was read to its
+ * end after each, neither partition nor coordinator gave an error since, and they are unchanged; or one lease length
+ * after the later of the slot and the first stranger.
  */
 export function judgeStranger(
   memory: StrangerMemory | undefined,

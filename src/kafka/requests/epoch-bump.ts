@@ -240,7 +240,7 @@ export class BumpLock {
 
   /**
    * Sends one epoch bump in this tick, or nothing where the channel is not idle (I10, fresh knowledge). Never repeated:
-   * each would depose again. It is a plain one, unless a pair is `expected`.
+   * each would depose again. It is a plain one, unless `expected` is given.
    *
    * @throws CoordinationError when no epoch bump can succeed.
    */
@@ -284,9 +284,9 @@ export class BumpLock {
 }
 
 /**
- * A conditional epoch bump: it succeeds only if `expected`, a pair that this caller alone holds, is current (I3, own
+ * A conditional epoch bump: it succeeds only if `expected`, an epoch that this caller alone holds, is current (I3, own
  * token). It serves as the second bump after a plain one, and as the seal. It is repeated until the coordinator
- * responds, which is safe: a repetition of a success returns the same new pair. Returns undefined if we were already
+ * responds, which is safe: a repetition of a success returns the same new epoch. Returns undefined if we were already
  * fenced, or if the coordinator no longer knows the producer id.
  *
  * @throws Unanswered when the deadline passes first.

@@ -17,9 +17,9 @@ import { retry } from './retry.js'
 const freshLookupMs = 250
 
 /**
- * Sends a conditional epoch bump with the own pair (I3, own token). It aborts an open transaction with markers of the
- * next epoch. The bump would also abort a successor's transaction, so it needs a fresh lookup, and a lost one is not
- * repeated. Returns undefined if we were already fenced.
+ * Sends a conditional epoch bump with our producer id and epoch (I3, own token). It aborts an open transaction with
+ * markers of the next epoch. The bump would also abort a successor's transaction, so it needs a fresh lookup, and a
+ * lost one is not repeated. Returns undefined if we were already fenced.
  *
  * @throws LookupFailure when the deadline passes first.
  */
@@ -50,7 +50,9 @@ export function raiseEpoch(
   })
 }
 
-/** After a commit under `pair`: aborts an empty transaction of the next epoch, which holds the groups' partitions. */
+/**
+ * After a commit under `idAndEpoch`: aborts an empty transaction of the next epoch, which holds the groups' partitions.
+ */
 export async function fenceGroups(
   cluster: Cluster,
   transactionalId: string,

@@ -1,6 +1,6 @@
 /**
- * InitProducerId: a plain epoch bump, or a conditional one with an expected pair (KIP-360). A fenced pair gets code 90,
- * or 47 in version 3.
+ * InitProducerId: a plain epoch bump, or a conditional one with an expected producer id and epoch (KIP-360). A fenced
+ * producer gets code 90, or 47 in version 3.
  */
 import type { ApiCodec } from './codec.js'
 
