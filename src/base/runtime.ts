@@ -159,7 +159,8 @@ function setTimer(delayMs: number, callback: () => void, keepsAlive: boolean): T
     cancel = () => clearTimeout(timeout)
   }
   const fire = (): void => {
-    // Node counts whole milliseconds from a clock that it reads once per turn, so a timeout can come a little early.
+    // Node counts whole milliseconds from a clock that it reads once per iteration of the event loop, so a timeout can
+    // come a little early.
     if (performance.now() < dueAt) {
       arm()
       return
@@ -176,7 +177,7 @@ function setTimer(delayMs: number, callback: () => void, keepsAlive: boolean): T
 /**
  * Resolves after `delayMs`, or rejects with `signal.reason` as soon as `signal` aborts.
  *
- * Resolves in the timer's own turn, so the caller should read the clock again rather than assume it slept exactly as
+ * Resolves in the timer's own tick, so the caller should read the clock again rather than assume it slept exactly as
  * long.
  */
 export function sleep(runtime: Runtime, delayMs: number, signal?: AbortSignal): Promise<void> {
@@ -199,7 +200,7 @@ export function sleep(runtime: Runtime, delayMs: number, signal?: AbortSignal): 
   })
 }
 
-/** Resolves in the runtime's next turn of the event loop. */
+/** Resolves in the runtime's next iteration of the event loop. */
 export function yieldToEventLoop(runtime: Runtime): Promise<void> {
   return runtime.nextTurn?.() ?? sleep(runtime, 0)
 }

@@ -69,7 +69,7 @@ async function looksAbandoned(services: Services, role: Role, deadline: Deadline
 }
 
 /**
- * As `tryAcquire`, but waits up to one lease for the turns of the members in the queue. Any new record under the lease
+ * As `tryAcquire`, but waits up to one lease for the members in the queue to challenge. Any new record under the lease
  * key shows a live member, and ends the wait.
  */
 async function leadAfterTheQueue(

@@ -1,6 +1,6 @@
 /**
- * One call of `read` or `table`: opens a buffer for each partition, and gives the buffers that have records a turn
- * each.
+ * One call of `read` or `table`: opens a buffer for each partition, and serves the buffers that have records
+ * round-robin.
  *
  * Partitions are opened and read independently, so one that is slow or has no leader holds up no other.
  */
@@ -64,7 +64,7 @@ export class Loop {
   /** The same, with the partitions that were added and opened since. */
   readonly #grownCounts = new Map<string, number>()
   readonly #cursors: Cursor[] = []
-  /** In the order of their turns. */
+  /** In the order in which they are served. */
   readonly #ready = new Set<OpenPartition>()
   /** Cursors that may have to commit or to throw. */
   readonly #changed = new Set<Cursor>()
@@ -155,7 +155,7 @@ export class Loop {
         if (taken.records.length > 0) batch.push(taken)
       }
     } catch (error) {
-      // The records that were taken go to the user first. The failed buffer has the next turn, and throws again.
+      // The records that were taken go to the user first. The failed buffer is served next, and throws again.
       if (batch.length === 0 || this.#signal.aborted) throw error
     }
     return batch

@@ -25,7 +25,7 @@ export function timeBatch(owner: ReadOwner, plan: ReadPlan, count: number): (() 
   return () => {
     timer.cancel()
     unlink?.()
-    // A synchronous handler gives the timer no turn.
+    // The timer cannot fire while a synchronous handler runs.
     if (!closed?.aborted && runtime.monotonicNow() >= dueAt) warn()
   }
 }

@@ -31,7 +31,7 @@ export interface SweepContext {
  * The members whose registrations are removed, judged on the state after the winner's read (I5, lease before leading):
  * the holder of an expired lease; and, where the own last error lies long enough back for the others to have come back
  * as well, each whose slot lies more than one stagger back, and everybody in front of a winner that could not wait for
- * its turn.
+ * its challenge time.
  */
 export function sweepOf(
   state: RoleState,

@@ -1,6 +1,6 @@
 /**
  * The one lane of a leadership, because its transactional id has one transaction at a time: jobs run one after the
- * other, an urgent one first. After an urgent job, one that waits has its turn. Otherwise renewals that take longer
+ * other, an urgent one first. After an urgent job, one waiting job runs. Otherwise renewals that take longer
  * than their interval would keep all writes waiting.
  */
 
@@ -96,7 +96,7 @@ export class Lane {
       const isBlocked = (this.#front.at(-1) ?? this.#back[0])?.isBlocked === true
       const isOtherNext: boolean = wasUrgent && this.last !== undefined && !isBlocked
       const urgent: Job | undefined = this.#stopped === undefined && !isOtherNext ? this.#urgent() : undefined
-      // On the others' turn an urgent job may be due, which must not wait for a job that is held back.
+      // An urgent job may be due while an ordinary job is next. It must not wait for a job that is held back.
       if (urgent === undefined && !isOtherNext && (isBlocked || this.#isHeldBack)) {
         await this.#woken.wait()
         continue

@@ -77,7 +77,7 @@ export class ParkedCalls {
     this.#stopped ??= { error }
   }
 
-  /** A job that runs all calls that are parked when its turn comes. Those that still have to wait are parked again. */
+  /** A job that runs all calls that are parked when it starts. Those that still have to wait are parked again. */
   release(group: Job & { add(call: Call): void }): Job {
     let isFilled = false
     const fill = (): void => {

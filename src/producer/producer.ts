@@ -183,7 +183,7 @@ export class Producer {
   }
 
   /**
-   * Runs `fill` in a transaction of its own when its turn comes. The transaction is committed when `fill` returns and
+   * Runs `fill` in a transaction of its own when the lane is free. The transaction is committed when `fill` returns and
    * aborted when it throws, and `fill` may read what it wrote before it decides. With `hasNote`, it stays behind the
    * sends that wait for a lookup.
    *
@@ -202,7 +202,7 @@ export class Producer {
   }
 
   /**
-   * Runs a transaction when its turn comes, and notes its end for `health`. A callback's own error is no failure: it
+   * Runs a transaction when the lane is free, and notes its end for `health`. A callback's own error is no failure: it
    * may throw to abort.
    */
   async #inLane<T>(
@@ -264,7 +264,7 @@ export class Producer {
     this.#refusal = refusal
   }
 
-  /** Aborts the `transact` whose callback runs, and those that wait for their turn. They reject with `reason`. */
+  /** Aborts the `transact` whose callback runs, and those that wait in the lane. They reject with `reason`. */
   abortTransacts(reason: Error): void {
     this.#transactsAborted.abort(reason)
     this.#lane.wake()

@@ -125,7 +125,7 @@ export interface CampaignHealth {
   failed(error: unknown): void
   /** A step succeeded. */
   succeeded(): void
-  /** The campaign waits for its turn behind other members. */
+  /** The campaign waits in the queue behind other members. */
   waits(): void
   /** The role was won. From now on `term` is asked for the state of the term. */
   led(term: () => TermHealth): void

@@ -19,8 +19,8 @@ export class SendBacklog {
   }
 
   /**
-   * Rejects with a retriable `TRANSPORT` in the next turn, so that a caller that repeats at once lets the backlog
-   * drain.
+   * Rejects with a retriable `TRANSPORT` in the next iteration of the event loop, so that a caller that repeats at once
+   * lets the backlog drain.
    */
   async refuse(): Promise<never> {
     this.#refusedAt = this.#runtime.monotonicNow()

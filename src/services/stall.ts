@@ -128,7 +128,10 @@ export class Stall {
     return `${subject} was refused, because Kafka stalls and too many calls wait for it; retry later`
   }
 
-  /** Rejects in the next turn, so that a caller that repeats at once does not block the event loop. */
+  /**
+   * Rejects in the next iteration of the event loop, so that a caller that repeats at once does not block the event
+   * loop.
+   */
   async refuse(subject: string): Promise<never> {
     const message = this.refusalOf(subject)
     await yieldToEventLoop(this.#runtime)

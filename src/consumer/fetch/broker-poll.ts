@@ -118,7 +118,7 @@ export class BrokerPoll {
   }
 
   /**
-   * Selects the buffers for the next Fetch. A Fetch names a partition once, so buffers of one partition take turns. It
+   * Selects the buffers for the next Fetch. A Fetch names a partition once, so buffers of one partition alternate. It
    * must not wait at the broker if a buffer that was left out is further behind, because that one may have records to
    * fetch.
    */

@@ -1,7 +1,7 @@
 /**
  * Looks up many roles with a few requests on the `work` channel, for observers.
  *
- * No epoch bump may rest on such a lookup (I10, fresh knowledge): a challenger uses the `mint` channel, in its turn.
+ * No epoch bump may rest on such a lookup (I10, fresh knowledge): a challenger uses the `mint` channel, under its lock.
  */
 import { type CoordinationError, isCoordinationError } from '../../base/errors.js'
 import { entryOf } from '../../base/maps.js'

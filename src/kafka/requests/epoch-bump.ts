@@ -44,7 +44,7 @@ export type BumpOutcome =
   /** Repeat the lookup after a back-off. The epoch was not bumped, unless `unknown`: then the response was lost. */
   | { readonly kind: 'failed'; readonly unknown: boolean; readonly cause: unknown }
 
-/** Seals go before challenges in the queue for a turn. */
+/** Seals go before challenges in the queue for the lock. */
 export type LockPriority = 'seal' | 'challenge'
 
 /** The operation that `UNAUTHORIZED` names if the caller has no permission on the id. WRITE includes DESCRIBE. */
@@ -69,7 +69,7 @@ interface ClusterParts {
   readonly runtime: Runtime
 }
 
-/** Hands out turns on the `mint` channel of each broker. */
+/** Hands out the lock of the `mint` channel of each broker. */
 export class EpochBumps {
   /**
    * The result of this process's last epoch bump for each id, until a lease is committed under it. It keeps the process
@@ -83,7 +83,10 @@ export class EpochBumps {
     this.#cluster = cluster
   }
 
-  /** Finds the role's coordinator and dials it, so that the next turn need not. A failure is left to that turn. */
+  /**
+   * Finds the role's coordinator and dials it, so that the next holder of the lock need not. A failure is left to that
+   * holder.
+   */
   prepare(role: string, deadline: Deadline): void {
     const dial = (node: Node): void => {
       for (const channel of ['mint', 'work'] as const) this.#cluster.connection.dialAhead?.(node, channel, deadline)
@@ -92,8 +95,8 @@ export class EpochBumps {
   }
 
   /**
-   * Waits for the `mint` channel of the role's coordinator. The caller must `release()` the turn. `prepare` is called
-   * when the turn before this one sends its epoch bump and is nearly over: start there what needs no turn.
+   * Waits for the `mint` channel of the role's coordinator. The caller must `release()` the lock. `prepare` is called
+   * when the previous holder sends its epoch bump and is nearly done: start there what needs no lock.
    */
   async takeLock(
     role: string,
@@ -143,7 +146,7 @@ export class EpochBumps {
     } catch (error) {
       const place = queue.waiting.indexOf(waiter)
       if (place >= 0) queue.waiting.splice(place, 1)
-      // The turn was handed over after this wait had ended: pass it on.
+      // The lock was handed over after this wait had ended: pass it on.
       else this.#passOn(queue)
       throw error
     }
@@ -193,7 +196,7 @@ export class BumpLock {
     return this.#queue.fastestLookupMs
   }
 
-  /** Gives the turn back; a second time does nothing. */
+  /** Releases the lock. A second call does nothing. */
   release(): void {
     this.#release?.()
     this.#release = undefined

@@ -1,8 +1,8 @@
 /**
  * Finds out whether a member of a role's queue is alive, before `forget` leads the role.
  *
- * A missed turn does not show a death: each member counts its turn with its own lease and stagger, and the log has
- * neither. But a live standby whose registration is removed registers again at once.
+ * A missed challenge time does not prove a death: each member computes that time with its own lease and stagger, and
+ * the log has neither. But a live standby whose registration is removed registers again at once.
  */
 import { waitAtMost } from '../../base/runtime.js'
 import { holderHasReturned } from '../../election/head-start.js'
@@ -33,8 +33,8 @@ export function othersInQueue(state: RoleState | undefined, self: MemberId): rea
 }
 
 /**
- * Since when the only other member of the queue has been first in line for a vacant role, in monotonic ms. That turn
- * comes at once, whatever the member's lease and stagger are. Infinity if there is no such member.
+ * Since when the only other member of the queue has been first in line for a vacant role, in monotonic ms. It may then
+ * challenge at once, whatever the member's lease and stagger are. Infinity if there is no such member.
  */
 function onlyStandbyFirstSince(state: RoleState | undefined, self: MemberId): number {
   const [only, ...more] = othersInQueue(state, self)
@@ -72,7 +72,7 @@ export async function findsLiveMember(
   }
   const fullWaitMs = Math.max(shortestWaitMs, settings.requestTimeoutMs)
   const missedMs = runtime.monotonicNow() - onlyStandbyFirstSince(log.stateOf(role), settings.memberId)
-  // A member that has let such a turn pass for a whole lease has already had its time.
+  // A member that was first in line for a whole lease and did not challenge needs no more time.
   const waitMs = missedMs > Math.max(fullWaitMs, settings.policy.leaseMs) ? longestGapMs : fullWaitMs
   const gapMs = Math.min(longestGapMs, waitMs / queue.length)
   const [topic, partition] = [settings.topic, log.partitionOf(role)]

@@ -79,7 +79,7 @@ export async function bumpUntilResponse(
   }
 }
 
-/** Takes a turn for each attempt: other roles wait for the same broker, and the coordinator may move. */
+/** Takes the lock anew for each attempt: other roles wait for the same broker, and the coordinator may move. */
 async function bumpUnderLock(
   services: Services,
   role: Role,

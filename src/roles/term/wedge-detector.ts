@@ -80,8 +80,8 @@ export class WedgeDetector {
   }
 
   /**
-   * Uses the `work` channel, because a waiting seal holds the `mint` turn. That is allowed where no epoch bump follows.
-   * Undefined where the coordinator is not finishing anything.
+   * Uses the `work` channel, because a waiting seal holds the lock of the `mint` channel. That is allowed where no
+   * epoch bump follows. Undefined where the coordinator is not finishing anything.
    */
   async #describeTransaction(): Promise<Unfinished | undefined> {
     const { runtime, connection, coordinators } = this.#services

@@ -14,7 +14,7 @@ export function inFetchOrder(targets: readonly FetchTarget[], round: number): re
   const current = targets.filter(({ tailed }) => tailed.reading === undefined)
   if (current.length === targets.length) return rotated(current, round)
   const reading = targets.filter(({ tailed }) => tailed.reading !== undefined).sort(byUrgency)
-  // The turns that the first reads take do not count, or some partitions would never be at the front.
+  // Ignore the rounds of first reads. Otherwise some partitions would never be at the front.
   const others = rotated(current, round - Math.floor(round / firstReadsEvery))
   return round % firstReadsEvery === 0 ? [...reading, ...others] : [...others, ...reading]
 }

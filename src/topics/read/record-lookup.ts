@@ -79,7 +79,7 @@ export class RecordLookup {
    * Resolves with undefined if the log no longer has the record. `offset` must be below the high watermark.
    *
    * @throws the signal's reason; `UNAUTHORIZED`, `TOPIC`; `TRANSPORT` if Kafka does not respond for two request
-   *   timeouts, or if the record's turn comes after `expiresAt`.
+   *   timeouts, or if the lookup is still queued at `expiresAt`.
    */
   find(partition: number, offset: bigint, expiresAt: number): Promise<FoundRecord | undefined> {
     const { promise, resolve, reject } = deferred<FoundRecord | undefined>()
