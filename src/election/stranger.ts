@@ -36,7 +36,7 @@ const standMs = 1000
  *
  * `bump` when the same producer id and epoch were in two earlier lookups at least 1 s apart, the log was read to its
  * end after each, neither partition nor coordinator gave an error since, and they are unchanged; or one lease length
- * after the later of the slot and the first stranger.
+ * after the later of the challenge time and the first stranger.
  */
 export function judgeStranger(
   memory: StrangerMemory | undefined,

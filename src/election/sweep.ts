@@ -21,7 +21,7 @@ export interface SweepContext {
   /** Monotonic ms. */
   readonly now: number
   readonly policy: LeasePolicy
-  /** Whether the winner challenged at its slot. A member that takes its own role back sweeps nobody. */
+  /** Whether the winner challenged at its challenge time. A member that takes its own role back sweeps nobody. */
   readonly wonOnSchedule: boolean
   /** Monotonic ms of the last error that the partition or the coordinator gave this process. */
   readonly lastErrorAt: number | undefined
@@ -30,8 +30,8 @@ export interface SweepContext {
 /**
  * The members whose registrations are removed, judged on the state after the winner's read (I5, lease before leading):
  * the holder of an expired lease; and, where the own last error lies long enough back for the others to have come back
- * as well, each whose slot lies more than one stagger back, and everybody in front of a winner that could not wait for
- * its challenge time.
+ * as well, each whose challenge time lies more than one stagger back, and everybody in front of a winner that could not
+ * wait for its challenge time.
  */
 export function sweepOf(
   state: RoleState,

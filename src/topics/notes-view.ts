@@ -39,7 +39,7 @@ export type StatusWithNote = LeadershipStatus & {
 export interface RoleRows {
   readonly note?: RoleNote | undefined
   readonly due?: DueRow | undefined
-  /** By slot. */
+  /** Indexed by the field `slot` of the run's key. */
   readonly runs: readonly (RunRow | undefined)[]
   /** Of the role's newest record. */
   readonly receipt?: Pick<SettledRecord, 'appendTime' | 'receivedAt'>
