@@ -6,7 +6,7 @@
 
 /** All share one listener for each event, because Node.js warns of more than ten. */
 const lastActs = new Set<() => void>()
-/** Marks the listeners of each copy of this package. Two copies would otherwise overtake each other for ever. */
+/** Tags the listeners of each copy of this package. Two copies would otherwise overtake each other for ever. */
 const ownListener = Symbol.for('mandate.at-exit')
 const signalListeners = new Map<NodeJS.Signals, () => void>()
 

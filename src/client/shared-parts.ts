@@ -43,7 +43,7 @@ export interface MessageStats {
   readonly crowding: readonly { readonly entity: string; readonly due: number }[]
   /** The number of entities whose next message waits or runs as a suspect of having ended a process. */
   readonly suspects: number
-  /** The number of messages that have come back below the mark. */
+  /** The number of messages that have come back below the message watermark. */
   readonly stopped: number
 }
 

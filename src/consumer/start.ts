@@ -88,7 +88,8 @@ export async function storedStart(
       word === 'mandate' ? { topicId: storedIdentity } : { topicId, landmark: landmarkIn(storedIdentity) }
     const stored = { offset, leaderEpoch, ...identity, isOurs, firstPartitions }
     if (copyTopic === undefined || copyTopic !== positionsTopic) return stored
-    // A reset by Kafka's tools has no mark, so a position beyond this offset is of a commit that the group has lost.
+    // Kafka's tools reset an offset without our metadata. With that metadata, a position beyond the offset means that
+    // the group has lost a commit.
     const mayForget = await persist(cluster, source, () => group.mayForgetOffsets())
     const position = mayForget ? await positionIn(copyTopic) : undefined
     return position !== undefined && position.topicId === stored.topicId && position.offset > offset ? position : stored
