@@ -57,14 +57,15 @@ const statuses: { readonly [Code in ErrorCode]: Status | ((error: CoordinationEr
 /** By the reason of a signal that has timed out: whether all calls that it has cancelled certainly had no effect. */
 const cancellations = new WeakMap<object, boolean>()
 
-/** If the signal has aborted, notes that it has cancelled a call before that took effect. */
+/** If the signal has aborted, records that it has cancelled a call before that took effect. */
 export function trackNoEffect(signal: AbortSignal | undefined): void {
   if (signal?.aborted && isTimeout(signal.reason) && !cancellations.has(signal.reason))
     cancellations.set(signal.reason, true)
 }
 
 /**
- * If the signal has aborted, notes that it has cancelled a call that may take effect. Several calls may share a signal.
+ * If the signal has aborted, records that it has cancelled a call that may take effect. Several calls may share a
+ * signal.
  */
 export function trackUnknownEffect(signal: AbortSignal | null | undefined): void {
   if (signal?.aborted && isTimeout(signal.reason)) cancellations.set(signal.reason, false)

@@ -69,7 +69,7 @@ export class UserWork {
     }
   }
 
-  /** Notes a call that is given up or skipped. It counts even if it settles later, because it can no longer write. */
+  /** Tracks a call that is given up or skipped. It counts even if it settles later, because it can no longer write. */
   trackCutOff(kind: WorkKind, name: string): void {
     this.#cutOff?.set(kind, (this.#cutOff.get(kind) ?? new Set<string>()).add(name))
   }

@@ -46,7 +46,7 @@ export class Commits {
   }
 
   /**
-   * Notes that a loop delivers a batch. Returns true if the user seems to have forgotten the offsets of earlier ones.
+   * Records that a loop delivers a batch. Returns true if the user seems to have forgotten the offsets of earlier ones.
    */
   trackBatch(): boolean {
     if (this.#hasSentWithoutOffsets && this.hasUncommitted) this.#batchesWithoutOffsets++

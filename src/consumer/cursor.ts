@@ -53,7 +53,7 @@ export class Cursor {
     return this.#failedSend
   }
 
-  /** Notes that the buffer's position has moved, and that these records go to the user. */
+  /** Records that the buffer's position has moved, and that these records go to the user. */
   trackTaken(records: readonly TimedRecord[]): void {
     this.#isCommitDue = true
     const last = records.at(-1)

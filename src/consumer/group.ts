@@ -65,7 +65,7 @@ export class Group {
     return () => this.#reserved.delete(name)
   }
 
-  /** Notes that the loop which has reserved the partition found neither an offset nor a position for it. */
+  /** Records that the loop which has reserved the partition found neither an offset nor a position for it. */
   trackFirstStart(source: Source): void {
     if (this.#reserved.has(nameOf(source))) this.#reserved.set(nameOf(source), { isFirstStart: true })
   }

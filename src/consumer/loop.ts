@@ -102,7 +102,7 @@ export class Loop {
     if (!this.#signal.aborted) this.#ending.abort(reason)
   }
 
-  /** Notes how many messages the user's handler holds from now on. */
+  /** Records how many messages the user's handler holds from now on. */
   trackHeld(count: number): void {
     this.#stopTiming?.()
     this.#stopTiming = timeBatch(this.#owner, this.#plan, count)

@@ -202,8 +202,8 @@ export class Producer {
   }
 
   /**
-   * Runs a transaction when the lane is free, and notes its end for `health`. A callback's own error is no failure: it
-   * may throw to abort.
+   * Runs a transaction when the lane is free, and records its outcome for `health`. A callback's own error is no
+   * failure: it may throw to abort.
    */
   async #inLane<T>(
     subject: string,

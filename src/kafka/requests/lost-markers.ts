@@ -47,7 +47,7 @@ export class LostMarkers {
     return covers(topic, isGuarded) && !isAt(lastCommits.get(`${topic}-${partition}`), idAndEpoch, sequence)
   }
 
-  /** Notes a commit. The partitions that it wrote to are named `topic-partition`, as are the keys of `sequences`. */
+  /** Tracks a commit. The partitions that it wrote to are named `topic-partition`, as are the keys of `sequences`. */
   committed(written: Iterable<string>, sequences: ReadonlyMap<string, number>): void {
     const { covers, idAndEpoch, lastCommits } = this.#options
     const { producerId, producerEpoch } = idAndEpoch

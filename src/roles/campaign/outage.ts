@@ -55,7 +55,7 @@ export class Outage {
     this.#at = this.#services.runtime.monotonicNow()
   }
 
-  /** Notes a failure if a step that began at that monotonic instant has stalled. */
+  /** Records a failure if a step that began at that monotonic instant has stalled. */
   trackStep(beganAt: number): void {
     const isBrief = !this.#hasYieldedToHolder && holderHasReturned(this.#log.stateOf(this.#role))
     if (this.#services.runtime.monotonicNow() - beganAt <= (isBrief ? briefStallMs : stallMs(this.#policy))) return
@@ -63,7 +63,7 @@ export class Outage {
     this.trackFailure()
   }
 
-  /** Notes an error that came just before the first challenge. Later ones may be late news of the same outage. */
+  /** Records an error that came just before the first challenge. Later ones may be late news of the same outage. */
   trackErrorAt(at: number | undefined): void {
     const isRecent = at !== undefined && this.#services.runtime.monotonicNow() - at < headStartMs(this.#policy)
     if (isRecent && this.#headStarts === 0) this.trackFailure()
