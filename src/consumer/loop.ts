@@ -31,7 +31,7 @@ export interface Taken {
   readonly records: readonly TimedRecord[]
 }
 
-/** A partition, with the lookups that are valid as of the call. */
+/** A partition, with the lookups of its offsets that were started at the call. */
 interface Chosen {
   readonly source: Source
   readonly start: Start

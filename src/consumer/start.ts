@@ -88,8 +88,8 @@ export async function storedStart(
       word === 'mandate' ? { topicId: storedIdentity } : { topicId, landmark: landmarkIn(storedIdentity) }
     const stored = { offset, leaderEpoch, ...identity, isOurs, firstPartitions }
     if (copyTopic === undefined || copyTopic !== positionsTopic) return stored
-    // Kafka's tools reset an offset without our metadata. With that metadata, a position beyond the offset means that
-    // the group has lost a commit.
+    // Our metadata shows that Kafka's tools did not reset this offset. So if the stored position is beyond it, the
+    // group has lost a commit.
     const mayForget = await persist(cluster, source, () => group.mayForgetOffsets())
     const position = mayForget ? await positionIn(copyTopic) : undefined
     return position !== undefined && position.topicId === stored.topicId && position.offset > offset ? position : stored

@@ -393,7 +393,8 @@ export interface ApiTable {
     }
     response: {
       /**
-       * Set below ListOffsets 7, which every Kafka from 3.0 on has. There `earliest-local` may lie in tiered storage.
+       * Set if the broker lacks ListOffsets 7, as only Kafka before 3.0 does. There `earliest-local` may lie in tiered
+       * storage.
        */
       readonly ignoresTiers?: true
       readonly partitions: readonly {

@@ -306,7 +306,7 @@ export class Claims<Name, Owner> {
   #giveUp(claim: Claim<Name, Owner>, reason: unknown): void {
     claim.givenUp ??= { reason }
     if (!claim.isDecided) this.#fail(claim, reason)
-    // Purge cancelled claims, or the queue would grow without limit while no broker responses.
+    // Purge cancelled claims, or the queue would grow without limit while no broker responds.
     if (this.#queue.length > 2 * this.#claims.size) this.#queue = this.#queue.filter(({ givenUp }) => !givenUp)
   }
 
