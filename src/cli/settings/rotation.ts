@@ -1,4 +1,4 @@
-/** Follows rotated credentials: each new connection and log-in gets those that the files hold at that time. */
+/** Tracks rotated credentials: each new connection and log-in gets those that the files hold at that time. */
 import { createSecureContext } from 'node:tls'
 import { passes } from '../../base/passes.js'
 import { thrownText } from '../../base/thrown.js'

@@ -6,7 +6,7 @@ export interface Tally {
   calls: number
   records: number
   bytes: number
-  /** The bytes of HTTP requests and responses, for the connections given to `follow`. */
+  /** The bytes of HTTP requests and responses, for the connections given to `track`. */
   httpBytes: number
   /** For how long the event loop ran its callbacks; 0 unless the loop was timed. */
   loopMs: number

@@ -1,5 +1,5 @@
 /**
- * Follows each member's lease, so that routers and watches can distinguish a dead owner from a live one.
+ * Watches each member's lease, so that routers and watches can distinguish a dead owner from a live one.
  *
  * A lease counts as expired only after its partition was read to the end without finding a renewal. A process that is
  * cut off from Kafka cannot do that read, so it sees no lease expire and keeps routing to the owners it last knew.
@@ -40,13 +40,13 @@ export function datedPeersOf(client: ClientInternals, log: FleetLog): Peers {
 
 /**
  * Returns a message for `health` if a member still owns entities `workTimeoutMs` after its lease expired. Returns
- * undefined otherwise, and also if this process does not follow the members' leases.
+ * undefined otherwise, and also if this process does not watch the members' leases.
  */
 export function orphansIn(log: FleetLog | undefined): string | undefined {
   return log === undefined ? undefined : peersByLog.get(log)?.orphans()
 }
 
-/** Whether this process follows the members' leases, and has seen this one's expire. */
+/** Whether this process watches the members' leases, and has seen this one's expire. */
 export function isSeenExpired(log: FleetLog, member: MemberId): boolean {
   return peersByLog.get(log)?.stateOf(member) === 'expired'
 }

@@ -1,4 +1,4 @@
-/** Follows one partition of the fleet topic, and keeps its leases and nodes in memory. It writes nothing. */
+/** Tails one partition of the fleet topic, and keeps its leases and nodes in memory. It writes nothing. */
 import type { CoordinationError } from '../../base/errors.js'
 import { instantOf, type Runtime } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'

@@ -202,7 +202,7 @@ export class StateIndex {
   async #readPast(choose: (open: OpenRecords) => readonly SettledRecord[], deadline: Deadline): Promise<void> {
     const { tailer, partition } = this.#options
     do {
-      // A later index may follow the same partition, so the follower would go on answering.
+      // Check for the close here: a later index may tail the same partition, so the tailer's reads still succeed.
       if (this.#isClosed) throw retriableError(`${tailer.topic}-${partition} moved to another member; try again`)
       const open = await this.#nextEnd()
       for (const { offset, producerId } of choose(open)) {
