@@ -1,5 +1,5 @@
 /**
- * The fencing token: the producer id and epoch that one InitProducerId minted for a role.
+ * The fencing token: the producer id and epoch that one InitProducerId returned for a role.
  *
  * It is the *identity* of a term and no more. It must not be used to tell which of two leaders is the later one: ids
  * are handed out in blocks, and an exhausted or expired id is replaced by any other, smaller ones included. The term

@@ -198,7 +198,7 @@ class FakeLeadershipHandle extends Leadership {
     const error = typeof why === 'string' ? lossOf(why, this) : why
     if (!isCoordinationError(error))
       throw badValueError('why', why, `one of ${lossCodes.join(', ')}, or a CoordinationError`)
-    // A successor mints a token: the broker aborts the open transaction and refuses its EndTxn.
+    // A successor bumps the epoch: the broker aborts the open transaction and refuses its EndTxn.
     this.#cluster.mint(this.role).catch(() => undefined)
     termOf(this).abandon(error)
   }

@@ -56,7 +56,7 @@ export class ScratchRole {
     this.sentTime = wallNow(cluster.runtime) - 60_000n
   }
 
-  /** Without `expected` it is a plain mint. */
+  /** Without `expected` the epoch bump is unconditional. */
   async bump(
     expected: ProducerIdAndEpoch = noIdAndEpoch,
   ): Promise<Reply & { readonly idAndEpoch: ProducerIdAndEpoch }> {
@@ -142,7 +142,7 @@ export class ScratchRole {
     }
   }
 
-  /** A plain mint is answered only after the open transaction, if there is one, has its abort markers. */
+  /** An unconditional epoch bump succeeds only after any open transaction has its abort markers. */
   async abortTransaction(deadline: Deadline): Promise<void> {
     if (!this.mayHaveTransaction) return
     const key = transactionKey(this.name)

@@ -233,7 +233,7 @@ export class Evictions {
   #evict(coordination: CoordinationLog, peer: MemberId, session: bigint): void {
     const eviction = this.#takeDown(coordination, peer, session)
       .catch((error: unknown) => {
-        // Another process has minted: a member that evicts the peer too, or the restarted peer.
+        // Another process has bumped the epoch: a member that evicts the peer too, or the restarted peer.
         if (isFencedFailure(error)) return
         this.#warn({ member: peer, err: error }, 'A dead member could not be evicted; trying again')
       })

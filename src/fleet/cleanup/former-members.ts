@@ -119,7 +119,7 @@ async function fence(logs: FleetLogs, member: MemberId, isFormer: () => boolean,
   try {
     if (!(await takeDown(logs, member, isFormer, deadline))) return
   } catch (error) {
-    // Somebody else has minted after this process, so the old token is dead all the same.
+    // Another process has bumped the epoch since, which fences the old token too.
     if (isFencedFailure(error)) return
     throw missingPermissionIn(error) ?? error
   }

@@ -248,14 +248,14 @@ export class TransactionCoordinators {
     this.#entries.delete(transactionalId)
   }
 
-  /** Adds an id whose last minted pair is the given one. */
+  /** Adds a transactional id whose last epoch bump returned this producer id and epoch. */
   assume(transactionalId: string, { producerId, producerEpoch }: ProducerIdAndEpoch): void {
     if (this.#find(transactionalId) !== undefined) throw new Error(`'${transactionalId}' is known already`)
     const state = { ...freshState(producerId, maxTransactionTimeoutMs, this.#wallNow()), producerEpoch }
     this.#entries.set(transactionalId, entryOf(transactionalId, state))
   }
 
-  /** Raises the epoch of an id, as many mints would. */
+  /** Raises the epoch of an id, as many epoch bumps would. */
   ageTo(transactionalId: string, producerEpoch: number): void {
     const entry = this.#find(transactionalId)
     if (entry === undefined) throw new Error(`No transactional id '${transactionalId}' is known`)

@@ -68,10 +68,10 @@ export type CoordinatorDecision =
   | { readonly kind: 'response'; readonly idAndEpoch: ProducerIdAndEpoch }
   /** The new state, to be written before the answer. */
   | { readonly kind: 'write'; readonly next: TransactionalState }
-  /** A mint while a transaction is open: the transaction is aborted one epoch up, and the mint is answered 51. */
+  /** An epoch bump during an open transaction. The transaction is aborted one epoch up, and the bump gets error 51. */
   | { readonly kind: 'fence'; readonly next: TransactionalState }
 
-/** The last epoch that is handed out; the next mint takes a new producer id. */
+/** The last epoch that is handed out; the next bump takes a new producer id. */
 export const lastEpoch = 32_766
 const noEpoch = -1
 /** From this version of EndTxn on a transaction's end raises the epoch. */
@@ -160,7 +160,7 @@ export function decideBump(
   if (expected.producerEpoch === producerEpoch) {
     return bumped({ producerId, producerEpoch: producerEpoch + 1 }, producerEpoch)
   }
-  // The client repeats the request that minted the current epoch.
+  // The client repeats the request that returned the current epoch.
   if (expected.producerEpoch === lastProducerEpoch) return bumped({ producerId, producerEpoch }, lastProducerEpoch)
   return refused(code.producerFenced)
 }
@@ -252,8 +252,8 @@ function decideEndOnVersion2(
 }
 
 /**
- * The state of a transaction that timed out or was interrupted by a mint: it is aborted under the next epoch, which
- * fences its producer.
+ * The state of a transaction that timed out or was interrupted by an epoch bump: it is aborted under the next epoch,
+ * which fences its producer.
  */
 export function fencedState(
   current: TransactionalState,
