@@ -194,7 +194,7 @@ async function stageProofs(
     return passed(`${reply.api} answered ${kafkaErrorName(reply.errorCode)}`)
   }
 
-  /** No transaction is open here: over an open one the broker does not compare the pair (I3, own token). */
+  /** Runs without an open transaction, because during one the broker ignores the expected epoch (I3, own token). */
   async function conditionalBump(): Promise<Verdict> {
     const bump = async (expected: ProducerIdAndEpoch): Promise<ProducerIdAndEpoch | undefined> => {
       const reply = await role.bump(expected)

@@ -1,7 +1,8 @@
 /**
  * The requests of the proofs, on a scratch role and partition 0 of a scratch topic.
  *
- * Unlike a term it remembers no fencing: each request goes to the broker, under whatever pair the caller names.
+ * Unlike a term it remembers no fencing: each request goes to the broker, with the producer id and epoch that the
+ * caller names.
  */
 import { wallNow } from '../base/runtime.js'
 import { committedBatches } from '../consumer/fetch/committed.js'

@@ -310,7 +310,7 @@ export class TransactionCoordinators {
   ): Promise<number> {
     if (decision.kind === 'refuse') {
       const isFence = decision.errorCode !== code.invalidTransactionState
-      // Kafka checks in this order: the pair, whether a state is being persisted, the state itself.
+      // Kafka checks in this order: the producer id and epoch, whether a state is being persisted, the state itself.
       if (!isFence && entry.writing !== undefined) return code.concurrentTransactions
       return decision.errorCode
     }

@@ -2,7 +2,7 @@
  * The coordinator's state of one transactional id, and its next state after each request. Pure functions: the
  * coordinator writes and waits.
  *
- * They follow Kafka's TransactionMetadata and TransactionCoordinator, with the expected pair of InitProducerId
+ * They follow Kafka's TransactionMetadata and TransactionCoordinator, with the expected id and epoch of InitProducerId
  * (KIP-360) and the epoch that rises at the end of each transaction (KIP-890).
  */
 import { code } from './codes.js'
@@ -108,8 +108,8 @@ export function partitionKey({ topic, partition }: EnlistedPartition): string {
 }
 
 /**
- * InitProducerId. `expected` is the pair that the client believes to be current, if it sent one; `allocate` gives a new
- * producer id.
+ * InitProducerId. `expected` is the producer id and epoch that the client believes to be current, if it sent one;
+ * `allocate` gives a new producer id.
  */
 export function decideBump(
   current: TransactionalState,
@@ -285,7 +285,7 @@ export function completedState(current: TransactionalState, nowMs: number): Tran
   }
 }
 
-/** The pair for the client's next transaction after a prepared one. */
+/** The producer id and epoch for the client's next transaction after a prepared one. */
 export function idAndEpochAfter(prepared: TransactionalState): ProducerIdAndEpoch {
   if (prepared.nextProducerId !== undefined) return { producerId: prepared.nextProducerId, producerEpoch: 0 }
   return { producerId: prepared.producerId, producerEpoch: prepared.producerEpoch }

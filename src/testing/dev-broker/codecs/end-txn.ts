@@ -1,4 +1,4 @@
-/** EndTxn 0 to 5: commits or aborts; from version 5 on the answer carries the pair to go on with (KIP-890). */
+/** EndTxn 0 to 5: commits or aborts. From version 5 on, the response has the next producer id and epoch (KIP-890). */
 import { noThrottle, type RelayedCodec } from '../server-codec.js'
 import { readTransactionIdentity } from './shared-fields.js'
 

@@ -1,5 +1,5 @@
 /**
- * InitProducerId 0 to 4: a producer id, and a bump of its epoch; from version 3 on with the pair that is expected
+ * InitProducerId 0 to 4: a producer id, and a bump of its epoch; from version 3 on with the expected id and epoch
  * (KIP-360).
  */
 import { noThrottle, type RelayedCodec } from '../server-codec.js'
