@@ -50,7 +50,7 @@ const shortLeaseMs = 15_000
 const lastEpochs = 30_000
 const greatestClockDifferenceMs = 10_000
 const greatestStepBackMs = 1_000
-/** How many leases after its slot a registration counts as dead. A living member challenges within one. */
+/** How many leases after its challenge time a registration counts as dead. A living member challenges within one. */
 const leasesUntilDead = 3
 /** The share of `transactional.id.expiration.ms` after which an unused role is reported. */
 const expiryShare = 0.75

@@ -195,7 +195,7 @@ export function ourDecision(vector: DecisionVector): DecisionOutcome {
       return { decision: 'hold', instant: expiry === undefined ? null : wall(expiry) }
     }
     case 'challenge':
-      // At once, whoever it is that holds its own role: there is no slot to wait for.
+      // Only a scheduled challenge has a challenge time to wait for. Any other is due now.
       return {
         decision: 'challenge',
         instant: evaluation.by === 'schedule' ? wall(evaluation.challengeAt) : vector.now,

@@ -18,7 +18,7 @@ export class KeyHashTable {
   #keys = Buffer.alloc(16 * firstBuckets)
   #keysEnd = 1
   #deletedBytes = 0
-  /** By slot: the key's hash and its place in `#keys`. */
+  /** By bucket: the key's hash and its place in `#keys`. */
   #buckets = new Uint32Array(2 * firstBuckets)
   #offsets = new Float64Array(firstBuckets)
 
@@ -52,7 +52,7 @@ export class KeyHashTable {
     let hole = this.#bucketOf(key, this.hashOf(key))
     if (this.#placeAt(hole) === empty) return undefined
     const before = this.#offsets[hole]
-    // A search ends at an empty slot, so later keys that have passed this slot move up.
+    // A search ends at an empty bucket, so later keys that have passed this bucket move up.
     for (let bucket = (hole + 1) & mask; this.#placeAt(bucket) !== empty; bucket = (bucket + 1) & mask) {
       const home = (this.#buckets[2 * bucket] ?? 0) & mask
       if (((bucket - home) & mask) < ((bucket - hole) & mask)) continue
@@ -98,7 +98,7 @@ export class KeyHashTable {
     return this.#buckets[2 * bucket + 1] ?? empty
   }
 
-  /** The slot that has the key, or else the empty one that would take it. */
+  /** The bucket that has the key, or else the empty one that would take it. */
   #bucketOf(key: Uint8Array, hash: number): number {
     const mask = this.#offsets.length - 1
     for (let bucket = hash & mask; ; bucket = (bucket + 1) & mask) {

@@ -21,7 +21,7 @@ const pageOverhead = 400
  */
 const headBytes = 16
 /**
- * The slots lie at the end of a page, sorted. Each has a record's offset minus the page's (u32), and its place (u32).
+ * A page ends with its sorted entries. Each has a record's offset minus the page's (u32), and its place (u32).
  */
 const entryBytes = 8
 const released = 0xffffffff
@@ -32,14 +32,14 @@ const scratch = new Uint8Array(2 * pageBytes)
 interface Page {
   readonly owner: PartitionValues
   readonly firstOffset: number
-  /** Once `isViewed`, written bytes never change, so a load may keep views of them. Only slots do. */
+  /** Once `isViewed`, written bytes never change, so a load may keep views of them. Only the entries change. */
   bytes: Buffer
   /** A view of `bytes`. The methods of a Buffer that write numbers are several times slower. */
   view: DataView
   entries: number
   /** Where the next record would begin. */
   end: number
-  /** The bytes of the records that were not released, with their slots. */
+  /** The bytes of the records that were not released, with their entries. */
   liveBytes: number
   /** Whether `get` has returned a view of `bytes`. */
   isViewed: boolean
@@ -228,7 +228,7 @@ function emptyPage(bytes: Buffer): Content {
   return { bytes, view, entries: 0, end: 0, liveBytes: 0, isViewed: false }
 }
 
-/** The live records from slot `from` on, in a buffer of their size, for a page that begins at `firstOffset`. */
+/** The live records from entry `from` on, in a buffer of their size, for a page that begins at `firstOffset`. */
 function copyOf(page: Page, from: number, firstOffset: number): Content {
   const live: number[] = []
   for (let entry = from; entry < page.entries; entry++) if (placeIn(page, entry) !== released) live.push(entry)
@@ -261,7 +261,7 @@ function entryAt({ bytes }: Content, entry: number): number {
   return bytes.length - entryBytes * (entry + 1)
 }
 
-/** The slot of the offset, or -1. */
+/** The number of the offset's entry, or -1. */
 function entryOf(page: Page, offset: number): number {
   const delta = offset - page.firstOffset
   const entry = entriesBelow(page, delta)
