@@ -12,7 +12,7 @@ export function openKafka(kafka: object, logger: Logger): OpenedKafka {
   let problem: string | undefined
   const watching: Logger = {
     debug({ stack, ...fields }: { readonly stack?: unknown; readonly namespace?: unknown }, message) {
-      // kafkajs logs each failed connection attempt. The newest one explains why no broker answers.
+      // kafkajs logs each failed connection attempt. The newest one explains why no broker responds.
       if (fields.namespace === 'Connection' && stack !== undefined) problem = message.trim()
       logger.debug(fields, message)
     },

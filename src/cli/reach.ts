@@ -1,8 +1,8 @@
 /**
- * Finds out whether a cluster answers, and which client to use for it.
+ * Finds out whether a cluster responds, and which client to use for it.
  *
- * A broker of the list may accept connections and never answer. So a client that asks the next broker first joins in
- * after each second, and the first client that gets an answer is used.
+ * A broker of the list may accept connections and never respond. So a client that asks the next broker first joins in
+ * after each second, and the first client that gets a response is used.
  */
 import { isCoordinationError, isRetriableTransport } from '../base/errors.js'
 import { linkedSignal } from '../base/linked-signal.js'
@@ -20,9 +20,9 @@ export interface ReachOptions {
   readonly brokers: readonly string[]
   /** Makes a client that asks the brokers in this order. */
   readonly open: (brokers: readonly string[]) => Attempt
-  /** Checks the coordination topic with a client. Rejects with `TRANSPORT` if no broker answers. */
+  /** Checks the coordination topic with a client. Rejects with `TRANSPORT` if no broker responds. */
   readonly ask: (client: CoordinationClient, signal: AbortSignal, timeoutMs: number) => Promise<void>
-  /** How long to wait for an answer; may be infinite. */
+  /** How long to wait for a response; may be infinite. */
   readonly reachTimeoutMs: number
   /** A wait that goes on after this time is explained to the user, and again each minute. */
   readonly explainAfterMs: number
@@ -37,7 +37,7 @@ const askAgainAfterMs = 100
 const explainEveryMs = 60_000
 const maxClients = 5
 
-/** @throws what `open` throws; what `ask` throws once a broker answers; else a `CommandError` with 6. */
+/** @throws what `open` throws; what `ask` throws once a broker responds; else a `CommandError` with 6. */
 export async function reachCluster(options: ReachOptions): Promise<CoordinationClient> {
   const { brokers, open, ask, reachTimeoutMs, explainAfterMs, printMessage } = options
   const over = new AbortController()
@@ -81,7 +81,7 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
       await askWithin(attempt.client, reachTimeoutMs - index * nextClientAfterMs)
       return { client: attempt.client }
     } catch (error) {
-      // Any other error is a bad setting, the answer of a broker, or the end of the wait: no further client would
+      // Any other error is a bad setting, a broker's error response, or the end of the wait: no further client would
       // change it.
       if (isCoordinationError(error, 'TRANSPORT')) throw error
       return { error }

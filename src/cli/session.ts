@@ -1,7 +1,7 @@
 /**
  * Opens a client for a subcommand, and closes it when the subcommand is done.
  *
- * A first request finds out within seconds whether the cluster answers. The client itself would go on trying without a
+ * A first request finds out within seconds whether the cluster responds. The client itself would go on trying without a
  * word.
  */
 import type { Logger } from 'pino'
@@ -54,7 +54,7 @@ export interface SessionOptions {
   readonly signal?: AbortSignal
   /** Ends the subcommand after an uncaught error of the user's module. By default, the process exits at once. */
   readonly crashed?: () => void
-  /** How long to wait for the cluster's first answer; at least 5 s, which is the default. */
+  /** How long to wait for the cluster's first response; at least 5 s, which is the default. */
   readonly responseWithinMs?: number | undefined
   /** Whether the subcommand runs also if the coordination topic is missing, has wrong settings or may not be read. */
   readonly takesAnyTopic?: boolean
@@ -62,7 +62,7 @@ export interface SessionOptions {
   readonly closeTimeoutMs?: (client: CoordinationClient) => number
 }
 
-/** How long to wait for the cluster's first answer if the subcommand does not wait longer. */
+/** How long to wait for the cluster's first response if the subcommand does not wait longer. */
 const responseWithinMs = 5_000
 
 /** The shortest member id fits beside the longest name of a fleet. A cluster without topics has empty fleets. */

@@ -110,7 +110,10 @@ export class Journal {
     if (this.#term.remainingMs() === 0) await this.#persist(() => this.#term.renew())
   }
 
-  /** The newest record was appended between `sentAt` and its receipt. Keep an estimate in that range: answers lag. */
+  /**
+   * The newest record was appended between `sentAt` and its receipt. Keep an estimate in that range, because responses
+   * lag.
+   */
   #setClock(sentAt: number): void {
     const { receipt } = this.#rows
     if (receipt?.appendTime === undefined) throw noBrokerTimeError(notesTopic(this.#services.settings.topic))

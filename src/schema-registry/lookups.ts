@@ -41,7 +41,7 @@ export async function lookUpVersion(
   { version, signal }: CodecOptions,
 ): Promise<{ readonly schemaId: number; readonly scope: Scope | undefined }> {
   const response = await request(settings, versionPath(subject, version ?? 'latest'), deadlineOf(settings, signal))
-  // For a subject without a context, the registry may answer with one of another context.
+  // For a subject without a context, the registry may return one of another context.
   return { schemaId: Number(response.id), scope: scopeOf(response.subject) ?? scopeOf(subject) }
 }
 

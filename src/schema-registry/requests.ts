@@ -83,7 +83,7 @@ async function requestOnce(settings: RegistrySettings, url: string, signal: Abor
   return { ...body, schema: body.schema }
 }
 
-/** A proxy before the registry may answer with HTML. */
+/** A proxy before the registry may respond with HTML. */
 function fieldsOf(body: Buffer): Readonly<Record<string, unknown>> {
   try {
     return JSON.parse(body.toString()) ?? {}

@@ -121,7 +121,7 @@ export class ManualClock implements Runtime {
     return await tracked
   }
 
-  /** @internal Moves the clock from one timer to the next until `isDone` answers true. Rejects after `withinMs`. */
+  /** @internal Moves the clock from one timer to the next until `isDone` returns true. Rejects after `withinMs`. */
   async advanceUntil(isDone: () => boolean, withinMs: number): Promise<void> {
     const whenNot = `The condition has not become true within ${withinMs} ms of this clock; check it, or allow more time`
     await this.#advanceUntil(isDone, withinMs, whenNot)

@@ -1,5 +1,5 @@
 /**
- * A connection for a clock that stands still. No long poll times out there, so one is answered when its caller waits
+ * A connection for a clock that stands still. No long poll times out there, so one returns when its caller waits
  * for it.
  */
 

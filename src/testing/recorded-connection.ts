@@ -2,7 +2,7 @@
  * A connection to a cluster in memory that records what one producer commits, and creates each topic that a request
  * names.
  *
- * The cluster answers every request; this class only reads requests and answers.
+ * The cluster serves every request; this class only reads requests and responses.
  */
 
 import type { ApiName, ApiRequest, ApiResponse, Node } from '../kafka/requests/api-table.js'

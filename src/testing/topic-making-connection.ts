@@ -38,7 +38,7 @@ export class TopicMakingConnection extends ForwardingConnection {
     try {
       this.#cluster.createTopic(topic, { partitions: this.#partitions })
     } catch {
-      // An invalid topic name: the request goes on, and the cluster answers it as Kafka does.
+      // An invalid topic name: the request goes on, and the cluster refuses it as Kafka does.
     }
     return this.#partitions
   }

@@ -181,7 +181,7 @@ export function reachableBroker(facts: readonly BrokerFacts[]): Node | undefined
   return facts.find(({ versions }) => versions.kind === 'responded')?.node
 }
 
-/** The greatest value of a setting among the brokers that answered. */
+/** The greatest value of a setting among the brokers that responded. */
 export function settingOf(facts: readonly BrokerFacts[], name: string): number | undefined {
   const responded = facts.flatMap(({ settings }) => (settings.kind === 'responded' ? [settings.value] : []))
   const values = responded.flatMap((settings) => numberOf(settings, name) ?? [])

@@ -211,7 +211,7 @@ function judgeSlowStart(facts: GrowthFacts, changes: readonly SettingChange[]): 
 }
 
 /**
- * Java's consumer returns an empty poll for an answer that has only markers, and the Java port takes that for the end
+ * Java's consumer returns an empty poll for a response that has only markers, and the Java port takes that for the end
  * of the log.
  */
 function judgeMarkerRun(partitions: readonly PartitionSize[]): readonly Judgement[] {

@@ -1,8 +1,8 @@
 /**
  * Stages what safety rests on (I1, newest epoch; I3, own token) on a scratch role and topic, and judges the broker's
- * answers.
+ * responses.
  *
- * A proof fails only by an answer that breaks the rule. Whatever else stops it leaves it `untried`.
+ * A proof fails only by a response that breaks the rule. Whatever else stops it leaves it `untried`.
  */
 import { badValueError } from '../base/config-errors.js'
 import { isCoordinationError, thrownMessage } from '../base/errors.js'

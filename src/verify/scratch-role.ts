@@ -20,7 +20,7 @@ import { textOf } from './scratch-topic.js'
 
 export type WriteApi = 'InitProducerId' | 'AddPartitionsToTxn' | 'Produce' | 'EndTxn'
 
-/** A broker's final answer. */
+/** A broker's final response. */
 export interface Reply {
   readonly api: WriteApi
   readonly errorCode: number

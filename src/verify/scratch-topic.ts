@@ -20,7 +20,7 @@ export class ScratchTopic {
   readonly name: string
   readonly #cluster: Cluster
   readonly #isLent: boolean
-  /** `maybe`: a CreateTopics was sent, and no answer has said what became of it. */
+  /** `maybe`: a CreateTopics was sent, and no response has said what became of it. */
   #made: 'no' | 'maybe' | 'yes' = 'no'
   #askedForAppendTime = false
 
@@ -69,7 +69,7 @@ export class ScratchTopic {
     })
   }
 
-  /** `ensureTopic` takes a topic that exists for its own. Only the answers to CreateTopics show who made it. */
+  /** `ensureTopic` takes a topic that exists for its own. Only the responses to CreateTopics show who made it. */
   #trackingCreation(): ClusterConnection {
     const { connection } = this.#cluster
     return {

@@ -47,7 +47,7 @@ export class SizeEstimate {
     return count < this.#fetches / 4 ? gap.from : (gap.from + gap.to) / 2n
   }
 
-  /** Takes the answer to a Fetch at the offset that `next` gave. */
+  /** Takes the response to a Fetch at the offset that `next` gave. */
   add(offset: bigint, batches: readonly Pick<FetchedBatch, 'baseOffset' | 'lastOffset' | 'control' | 'bytes'>[]): void {
     const below = this.#stretches.find(({ from }) => from > offset)?.from ?? this.#end
     const firstBase = batches[0]?.baseOffset ?? offset

@@ -9,7 +9,7 @@ import type { Judgement } from './finding.js'
 import { judgeRowWriters, judgeTopicPermissions } from './permission-findings.js'
 import type { TopicCheck } from './topic-findings.js'
 
-/** The topic as the cluster's answer has it. */
+/** The topic as the cluster's response has it. */
 export function topicIn({ topics }: ApiResponse<'Metadata'>, name: string): Asked<MetadataTopic> {
   const topic = topics.find((candidate) => candidate.topic === name)
   if (topic === undefined) return { kind: 'no-response', reason: 'the Metadata response does not include it' }

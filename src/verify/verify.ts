@@ -1,6 +1,6 @@
 /**
  * Checks a cluster, and changes nothing in it. This file orders the checks and shares out the time. The `*-checks.ts`
- * files send the requests, and the `*-findings.ts` files judge the answers. A question without an answer becomes a
+ * files send the requests, and the `*-findings.ts` files judge the responses. A request without a response becomes a
  * finding.
  */
 import { coordinationError, retriableError } from '../base/errors.js'
@@ -29,7 +29,7 @@ export async function verifyCluster(services: Services, deadline: Deadline): Pro
   const { topic } = settings
   const survey = new Survey(cluster)
   const totalMs = deadline.expiresAt - runtime.monotonicNow()
-  // Each stage has a share of the time, so that the findings of one are returned even if a later one gets no answer.
+  // Each stage has a share of the time, so that the findings of one are returned even if a later one gets no response.
   const within = (share: number): Deadline => ({ ...deadline, expiresAt: deadline.expiresAt - totalMs * (1 - share) })
 
   const fleets = fleetTopic(topic)

@@ -3,7 +3,7 @@
  * rebinding.
  *
  * The owner of a web site can let its name resolve to this machine, and a browser would then let that site read the
- * console. An IP address or `localhost` cannot be misused like that, so requests to them are answered on every port, as
+ * console. An IP address or `localhost` cannot be misused like that, so requests to them are served on every port, as
  * through a tunnel. Other names must be allowed.
  */
 import { isIP } from 'node:net'

@@ -3,7 +3,7 @@
  *
  * It watches all roles for as long as the console runs, which shows each change at once. It also lists all roles every
  * two seconds while a page is open, and for each request. The list adds what a watch does not report: renewals, the
- * queue, the coordinator's answer about each token, the members of fleets, and whether the cluster answers at all.
+ * queue, each token's state at its coordinator, the members of fleets, and whether the cluster responds at all.
  */
 
 import { isCoordinationError, thrownMessage } from '../../base/errors.js'
@@ -17,10 +17,12 @@ import type { RoleRegistry } from './role-registry.js'
 
 export type ConsoleClient = Pick<CoordinationClient, 'watch' | 'roles' | 'describe' | 'history' | 'health'>
 
-/** Whether the cluster answers; `starting` until the first answer, and again after a time without viewers. */
+/** Whether the cluster responds; `starting` until the first response, and again after a time without viewers. */
 export interface ClusterView {
   readonly state: 'starting' | 'reachable' | 'away'
-  /** When the cluster last answered a list, in ms since 1970. Before the first answer, when the console started. */
+  /**
+   * When the cluster last responded to a list, in ms since 1970. Before the first response, when the console started.
+   */
   readonly heardAt: number
   /** Why it is away. */
   readonly problem?: string
@@ -28,7 +30,7 @@ export interface ClusterView {
 
 const listIntervalMs = 2_000
 const longestListMs = 10_000
-/** A healthy cluster answers a list of a thousand roles in much less time. */
+/** A healthy cluster returns a list of a thousand roles in much less time. */
 const silenceMs = 4_000
 const watchAgainMs = 5_000
 

@@ -19,7 +19,7 @@ export interface RoleView {
   /** When the console last saw holder, state or term change, in ms since 1970; undefined if it saw no change. */
   readonly changedAt: number | undefined
   readonly findings: readonly RoleFinding[]
-  /** The cluster has not answered since the lease in `status` expired, so nobody can say who holds the role. */
+  /** The cluster has not responded since the lease in `status` expired, so nobody can say who holds the role. */
   readonly isOutdated: boolean
   /** The starts of the recent terms by token, and the newest token that was read. Undefined until they are counted. */
   readonly recent?: { readonly starts: ReadonlyMap<string, bigint>; readonly readUpTo?: FencingToken | undefined }
@@ -99,7 +99,7 @@ export class RoleRegistry {
     if (before !== recent.starts.size) this.#changed(role)
   }
 
-  /** The cluster does not answer: marks the roles that may have changed hands since their last status. */
+  /** Call it while the cluster is silent. A role whose lease has run out becomes outdated: it may have a new holder. */
   trackSilence(): void {
     const now = this.#runtime.monotonicNow()
     for (const [role, entry] of this.#entries) {

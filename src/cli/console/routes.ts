@@ -1,7 +1,7 @@
 /**
- * Answers the HTTP requests of the console: the page's files, roles and fleets as JSON, the event stream, and health.
+ * Serves the HTTP requests of the console: the page's files, roles and fleets as JSON, the event stream, and health.
  *
- * It takes GET and HEAD alone. Every answer has headers that keep the name of a role from running as a script, and
+ * It takes GET and HEAD alone. Every response has headers that keep the name of a role from running as a script, and
  * other sites from framing or caching the page.
  */
 
@@ -107,7 +107,7 @@ export function respondTo(
     const file = files.get(path)
     if (file !== undefined) return send(response, 200, file.contentType, file.body)
     if (path === '/healthz') {
-      // The answer does not wait for the cluster. This request starts a refresh, and the next probe gets its result.
+      // The response does not wait for the cluster. This request starts a refresh, and the next probe gets its result.
       void observer.refreshed()
       return respondWithHealth(response, { ...client.health().toJSON(), cluster: observer.cluster })
     }

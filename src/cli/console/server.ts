@@ -132,7 +132,7 @@ const closeGraceMs = 500
 /** Four for each of the 50 pages that may be open. Node closes further connections at once. */
 const maxConnections = 200
 
-/** Turns an exception into an answer with status 500, so that it does not end the console. */
+/** Turns an exception into a response with status 500, so that it does not end the console. */
 async function responded(reply: Promise<void>, response: ServerResponse<IncomingMessage>): Promise<void> {
   try {
     await reply

@@ -2,7 +2,7 @@
  * Writes results to standard output.
  *
  * A reader that goes away, as `head` does, is no error and does not change the exit code: `check-token` must end with 3
- * for an old token even if nobody reads its answer. `run` never writes here, because standard output belongs to its
+ * for an old token even if nobody reads its output. `run` never writes here, because standard output belongs to its
  * command.
  */
 import { fstatSync, writeFileSync } from 'node:fs'

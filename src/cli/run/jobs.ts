@@ -68,7 +68,7 @@ export async function runOnSchedule(job: CommandJob, role: string, cron: string,
 
 /**
  * @throws a `CommandError` with 6 if the command has not begun within `withinMs`, because the notes topic does not
- *   answer.
+ *   respond.
  */
 export async function runUnlessDone(
   job: CommandJob,

@@ -1,7 +1,7 @@
 /**
  * Waits for a role on behalf of `run`, and prints why the wait is long or was in vain.
  *
- * A role is called taken only if the cluster names a holder. If the cluster does not answer, or lets nobody lead, the
+ * A role is called taken only if the cluster names a holder. If the cluster does not respond, or lets nobody lead, the
  * message and the exit code say so: a scheduler must not take that for "another machine does the job".
  */
 import { isCoordinationError } from '../../base/errors.js'
@@ -39,10 +39,10 @@ type WaitReason =
 const explainAfterMs = 5_000
 const pollIntervalMs = 5_000
 const describeTimeoutMs = 3_000
-/** An idle partition answers every 5 s, and an answer may take as long. */
+/** The long poll of an idle partition returns every 5 s, and a response may take as long again. */
 const longestSilenceMs = 11_000
 const hopelessSilenceMs = 6_000
-/** An attempt to lead that gets no answer fails after the longer of a lease and 5 s, and is then repeated. */
+/** An attempt to lead that gets no response fails after the longer of a lease and 5 s, and is then repeated. */
 const recentProblemMs = 40_000
 const tryAgainMs = 250
 

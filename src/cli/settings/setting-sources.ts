@@ -106,7 +106,7 @@ const properties: Readonly<Record<string, readonly SettingName[]>> = {
 }
 
 /**
- * Properties of TLS and SASL that need no answer here. Node chooses versions and ciphers of TLS itself. The rest
+ * Properties of TLS and SASL that need no counterpart here. Node chooses versions and ciphers of TLS itself. The rest
  * belongs to stores and mechanisms that are refused by their type, or to brokers.
  */
 const ignored = new RegExp(

@@ -42,7 +42,7 @@ async function confirm(question: string): Promise<void> {
   const terminal = createInterface({ input: process.stdin, output: process.stderr })
   const answer = await new Promise<string>((resolve) => {
     terminal.question(question, resolve)
-    // Ctrl-D closes the terminal without an answer, which counts as no.
+    // Ctrl-D closes the terminal without input, which counts as no.
     terminal.once('close', () => resolve(''))
   })
   terminal.close()

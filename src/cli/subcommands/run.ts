@@ -41,7 +41,7 @@ const slowAfterMs = 2_000
  * a lease.
  */
 const closeAfterSignalMs = 3_000
-/** The same if no broker has answered lately: there is little hope, and a person waits for the prompt. */
+/** The same if no broker has responded lately: there is little hope, and a person waits for the prompt. */
 const closeInSilenceMs = 700
 
 /** Ends like the command, or with a code of `exitCodes` if the role was not free or was lost. */
@@ -143,7 +143,7 @@ function ofCommand(status: ExitStatus): ExitStatus {
   return typeof status === 'number' || isEndSignal(status) ? status : signalExitCode(status)
 }
 
-/** Resigns. If no broker answers, that takes the rest of the lease, and a message says so. */
+/** Resigns. If no broker responds, that takes the rest of the lease, and a message says so. */
 async function resign(leadership: Leadership): Promise<void> {
   const slow = systemRuntime.setTimer(slowAfterMs, () =>
     printMessage(

@@ -280,13 +280,13 @@ export class Evictions {
  *
  * Evicting a member requires WRITE on its transactional id, `FLEET/MEMBER`. This asks the broker about the id `FLEET/`.
  * No member has that id, so only a prefix or wildcard ACL grants it, and such an ACL covers all members. The check
- * passes if no broker answers in time.
+ * passes if no broker responds in time.
  *
  * @throws `UNAUTHORIZED` without WRITE on the transactional ids of all members; the signal's reason.
  */
 export async function checkPermissions(services: Services, fleet: FleetName, deadline: Deadline): Promise<void> {
   const asked = await new Survey(services.cluster).mayWriteUnder(`${fleet}/`, deadline)
-  // A client with no permission at all on the id gets `forbidden`. One that lacks only WRITE gets the answer false.
+  // A client with no permission at all on the id gets `forbidden`. One that lacks only WRITE gets the value false.
   const isRefused = asked.kind === 'forbidden' || (asked.kind === 'responded' && !asked.value)
   if (!isRefused) return
   const resource = `all transactional ids that begin with '${fleet}/'`

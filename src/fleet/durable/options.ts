@@ -315,7 +315,7 @@ const checkRetry = optionChecker<RetryPolicy<unknown>>(
 
 const checkUpdateOptions = optionChecker<UpdateOptions>('entity.update', {
   id: rule(anId, (value) => typeof value === 'string'),
-  // The error must not have the option `fingerprint`, because a service answers that one with 422.
+  // The error must not have the option `fingerprint`, because a service responds to such an error with 422.
   fingerprint: { ...ofType('string', 'a string, such as JSON.stringify(request)'), name: 'update.fingerprint' },
   onReplay: ofType('function', 'a function without arguments'),
   signal: aSignal,

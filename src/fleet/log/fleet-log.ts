@@ -54,13 +54,13 @@ export async function openFleetLog(
   }
 }
 
-/** An answer of Kafka that is this late counts as missing. */
+/** A response from Kafka that is this late counts as missing. */
 const lateMs = 500
 
 export class FleetLog extends TableView<FleetFold, FleetKey> {
   readonly #tailer: Tailer
   readonly #runtime: Runtime
-  /** When the oldest unanswered read to the end began, in monotonic ms. */
+  /** When the oldest pending read to the end began, in monotonic ms. */
   #askedAt: number | undefined
 
   constructor(tailer: Tailer, fleet: FleetName, diagnostics: Diagnostics, runtime: Runtime) {
@@ -72,7 +72,7 @@ export class FleetLog extends TableView<FleetFold, FleetKey> {
     this.#runtime = runtime
   }
 
-  /** The age of the view in ms if an answer of Kafka is overdue, to a long poll or to `readToEnd`. Otherwise 0. */
+  /** The age of the view in ms if a response from Kafka is overdue, to a long poll or to `readToEnd`. Otherwise 0. */
   get staleMs(): number {
     const now = this.#runtime.monotonicNow()
     const heardAt = this.#tailer.lastResponseAt(this.partition) ?? now

@@ -75,7 +75,7 @@ export class Sends {
   #inFlight = 0
   readonly #noneInFlight = new Notifier()
   #waiting: EntityCall[] = []
-  /** The calls of the one transaction whose commit was not answered. */
+  /** The calls of the one transaction whose commit got no response. */
   readonly #inDoubt: EntityCall[] = []
   #isResuming = false
   readonly #caller: Caller = {
@@ -217,7 +217,7 @@ export class Sends {
     }
   }
 
-  /** Settles or repeats the calls of a transaction whose commit was not answered. */
+  /** Settles or repeats the calls of a transaction whose commit got no response. */
   async #inquire({ token }: Term, calls: readonly EntityCall[]): Promise<void> {
     const { producerId, producerEpoch } = token
     // A transaction commits or aborts as a whole, so reading back any one of its records shows the outcome. Try one

@@ -148,7 +148,7 @@ export class Peers {
   }
 
   // Cancels the HTTP requests forwarded to a member whose session has ended. It waits first, because a member
-  // that left cleanly may still be answering them.
+  // that left cleanly may still be serving them.
   async #outlast(peer: Peer): Promise<void> {
     const { services, closing } = this.#client
     await sleep(services.runtime, workTimeoutMs(services.settings.policy.leaseMs), closing).catch(() => undefined)

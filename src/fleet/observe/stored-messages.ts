@@ -248,7 +248,7 @@ function keepIfEarly(earliest: KeptMessage[], entry: MessageEntry, isOnePerEntit
   if (rival >= 0 && rival < place) return
   earliest.splice(rival >= 0 ? rival : maxListed - 1, 1)
   const isDecodedTimer = timer !== undefined && timer.id !== unknownTimerId
-  // The value is a view of a whole Fetch answer, which a copy does not keep alive.
+  // The value is a view of a whole Fetch response, which a copy does not keep alive.
   const content = isDecodedTimer
     ? { name: timer.name, value: Buffer.from(encodeMessageValue(timer.body)) }
     : { value: Buffer.from(message.value) }

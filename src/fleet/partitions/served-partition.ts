@@ -135,7 +135,7 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
     const since = keepsWait ? known : { at: now, target, progress: row?.readProgress }
     this.#targetWait = since
     const isTargetReady = target === undefined || row?.readyPartitions?.includes(this.#number)
-    // Without its own index this member answers nobody, so waiting would gain nothing.
+    // Without its own index this member serves nobody, so waiting would gain nothing.
     const hasWaited = isTargetReady === true || !store.isIndexed(this.#number) || now - since.at >= longestWaitMs
     return hasWaited && this.#finishIdle()
   }

@@ -39,8 +39,9 @@ export function requestTo(
   })
 }
 
-// A server that refuses a large body answers and closes, so the next write fails. Node would destroy the socket at
-// once, with the answer unread in the kernel's buffer. Reading a broken connection always ends, so the error can wait.
+// A server that refuses a large body responds and closes, so the next write fails. Node would destroy the socket at
+// once, with the response unread in the kernel's buffer. Reading a broken connection always ends, so the error can
+// wait.
 function readBeforeFailing(socket: Socket): void {
   type Done = (error?: Error | null) => void
   const afterReading =

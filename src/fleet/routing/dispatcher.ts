@@ -11,7 +11,7 @@ interface Dispatcher {
   dispatch(options: object, handler: DispatchHandler): boolean
 }
 
-// `fetch` repeats a request that is answered with 421, even a POST. So it is shown another status.
+// `fetch` repeats a request that gets status 421, even a POST. So it is shown another status.
 const misdirected = 421
 const disguise = 400
 
@@ -57,7 +57,7 @@ export class WatchingDispatcher implements Dispatcher {
     return dispatcher.dispatch({ ...options, headersTimeout: 0, bodyTimeout: 0 }, handler)
   }
 
-  /** The answer with the status that the owner gave. */
+  /** The response with the status that the owner gave. */
   restored(upstream: Response): Response {
     if (!this.#isDisguised) return upstream
     const { body, statusText, headers, url, redirected } = upstream

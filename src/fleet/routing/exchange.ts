@@ -59,7 +59,7 @@ const plainText = {
 
 const broken = new WeakSet<ServerResponse>()
 
-/** Whether this process has answered 502. A 502 of the owner's handler is an answer like any other. */
+/** Whether this process has responded with 502. A 502 of the owner's handler is a response like any other. */
 export function hasBrokenOff(response: ServerResponse): boolean {
   return broken.has(response) && response.statusCode === 502
 }

@@ -1,5 +1,5 @@
 /**
- * Streams one request to another member, and its answer back.
+ * Streams one request to another member, and its response back.
  *
  * The body is neither read nor sent before the connection is established. So if connecting fails, the request can still
  * go to another member. Any later failure is final, because the member may have begun to handle the request.
@@ -13,7 +13,9 @@ import { type Changes, hasBody, type ParsedBody, pairsOf, requestHeaders } from 
 import { writeResponseHead } from './response-head.js'
 import type { Hop } from './router.js'
 
-/** Takes over the connection to an owner that has answered 101. `head` is what the owner sent after its headers. */
+/**
+ * Takes over the connection to an owner that has responded with 101. `head` is what the owner sent after its headers.
+ */
 export type Switch = (upstream: IncomingMessage, owner: Socket, head: Buffer, hop: Hop) => void
 
 export interface Outgoing extends Changes {
@@ -45,7 +47,7 @@ export function relay(exchange: HttpExchange, hop: Hop, outgoing: Outgoing): Pro
     upstream.on('response', (incoming) => {
       phase = 'responded'
       upstreamResponse = incoming
-      // Node would close the connection after an answer to HEAD without a length, as if its body ended only then.
+      // Node would close the connection after a response to HEAD without a length, as if its body ended only then.
       if (request.method === 'HEAD' && upstreamResponse.headers.connection === 'keep-alive')
         upstream.shouldKeepAlive = true
       // After an upgrade, even a refused one, the owner's server reads no further request from the connection.
@@ -66,7 +68,7 @@ export function relay(exchange: HttpExchange, hop: Hop, outgoing: Outgoing): Pro
       else if (phase === 'sent') replyBroken(exchange)
     })
     whenOver(exchange, () => {
-      // An owner that has answered and keeps the connection may still be reading the body, as after a 202.
+      // An owner that has responded and keeps the connection may still be reading the body, as after a 202.
       const mayRead = upstreamResponse?.readableEnded && upstream.shouldKeepAlive && !upstream.destroyed
       // A parsed body no longer depends on the caller, so its sending ends by itself.
       if (mayRead && body !== undefined) return resolve(true)
@@ -103,7 +105,7 @@ function send(request: IncomingMessage, upstream: ClientRequest): void {
   }
   if (!hasBody(request)) return void upstream.end()
   passHeadAndTrailers(request, upstream)
-  // `pipe` would stall after an early answer, because a request emits no `drain` once its response is complete.
+  // `pipe` would stall after an early response, because a request emits no `drain` once its response is complete.
   const write = (chunk: Buffer | string): void => {
     // Chunks are text after `request.setEncoding`.
     const bytes = typeof chunk === 'string' ? Buffer.from(chunk, request.readableEncoding ?? 'utf8') : chunk

@@ -1,4 +1,4 @@
-/** Writes the head of the owner's answer into a response on which local middleware may have set headers too. */
+/** Copies the head of the owner's response to the caller's response. Local middleware may have set headers on it. */
 import type { IncomingMessage, OutgoingHttpHeader, ServerResponse } from 'node:http'
 import type { HttpExchange } from './exchange.js'
 import { responseHeaders } from './headers.js'

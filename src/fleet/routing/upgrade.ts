@@ -49,7 +49,7 @@ export async function forwardUpgrade(
     return true
   }
   checkEntity(name)
-  // The caller has gone, or has sent the upgrade before the answer to its previous request was complete.
+  // The caller has gone, or has sent the upgrade before the response to its previous request was complete.
   if (!socket.readable || !socket.writable || socket._httpMessage) {
     socket.destroy()
     return true

@@ -1,9 +1,9 @@
 /**
  * Serves one connection of a client.
  *
- * As in Kafka, requests are served one at a time and answered in order, so a long poll delays the next request of its
+ * As in Kafka, requests are served one at a time and in order, so a long poll delays the next request of its
  * connection only. Nothing more is read from the socket while a request is served or while the client does not read its
- * answers. So a connection needs memory for one request, one answer and the socket's buffers.
+ * responses. So a connection needs memory for one request, one response and the socket's buffers.
  *
  * A malformed request ends its own connection and no other; the log says why.
  */
@@ -54,7 +54,7 @@ export async function converse(socket: Socket, site: ConversationSite): Promise<
   }
 }
 
-/** The answer's frame; undefined where there is none. Rejects where the connection must end. */
+/** The response's frame; undefined where there is none. Rejects where the connection must end. */
 async function responseTo(frame: Buffer, site: ConversationSite): Promise<Buffer | undefined> {
   const { nodeId, cluster, advertised } = site
   const start = readStart(frame)
@@ -83,8 +83,8 @@ async function responseTo(frame: Buffer, site: ConversationSite): Promise<Buffer
 }
 
 /**
- * Answers an unknown version of ApiVersions as Kafka does: in version 0, with the versions that are served, so that the
- * client can retry (KIP-511).
+ * Responds to an unknown version of ApiVersions as Kafka does: in version 0, with the versions that are served, so that
+ * the client can retry (KIP-511).
  */
 function unknownApiVersions(start: RequestStart): Buffer {
   return responseFrame(start, false, (fields) => {

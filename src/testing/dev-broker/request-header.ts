@@ -1,5 +1,5 @@
 /**
- * The headers of requests and answers.
+ * The headers of requests and responses.
  *
  * The first three fields of a request are the same in every version of every API, so a request of an unknown version
  * can still be refused.
@@ -38,7 +38,7 @@ export function readBody(
   return { clientId, fields }
 }
 
-/** A whole answer, its size in front. */
+/** A whole response, its size in front. */
 export function responseFrame(
   { apiKey, correlationId }: Pick<RequestStart, 'apiKey' | 'correlationId'>,
   isFlexible: boolean,
@@ -47,7 +47,7 @@ export function responseFrame(
   const writer = new Writer(512)
   const unknownSize = 0
   writer.int32(unknownSize).int32(correlationId)
-  // The header of an ApiVersions answer is never flexible: a client must be able to read it before it knows the
+  // The header of an ApiVersions response is never flexible: a client must be able to read it before it knows the
   // broker's versions.
   new FieldWriter(writer, isFlexible && apiKey !== apiVersionsKey).end()
   writeBody(new FieldWriter(writer, isFlexible))

@@ -1,5 +1,5 @@
 /**
- * How the dev broker serves an API: decode the request, ask the cluster, encode the answer, for a range of versions.
+ * How the dev broker serves an API: decode the request, ask the cluster, encode the response, for a range of versions.
  *
  * `codecs/` has one such codec for each API. The client's codecs are in `src/kafka/wire/protocol`.
  */
@@ -7,7 +7,7 @@ import type { ApiRange, Node } from '../../kafka/requests/api-table.js'
 import type { FieldReader, FieldWriter, TaggedField } from '../../kafka/wire/bytes/fields.js'
 import type { ServedName, ServedRequest, ServedResponse } from '../memory/served.js'
 
-/** Sends one request to the cluster. Rejects with `NoResponse` if the cluster gives no answer. */
+/** Sends one request to the cluster. Rejects with `NoResponse` if the cluster gives no response. */
 export type Ask = <A extends ServedName>(request: ServedRequest<A>) => Promise<ServedResponse<A>>
 
 export interface Site {
@@ -19,7 +19,7 @@ export interface Site {
   readonly advertised: (node: Node) => Node
 }
 
-/** Thrown when a request gets no answer, or when its connection is to be closed. */
+/** Thrown when a request gets no response, or when its connection is to be closed. */
 export class NoResponse extends Error {
   override readonly name = 'NoAnswer'
   readonly kind: 'silence' | 'close'
@@ -57,7 +57,7 @@ export type RelayedCodec<A extends ServedName> = Omit<ServerCodec<ServedRequest<
 /** A codec without its type parameters, so that all codecs fit into one list. */
 export interface ServedApi extends Range {
   /**
-   * Serves the request in `fields`; resolves with what writes the answer's body. Rejects with `MalformedError` before
+   * Serves the request in `fields`; resolves with what writes the response's body. Rejects with `MalformedError` before
    * the cluster is asked, or with `NoResponse`.
    */
   readonly handle: (fields: FieldReader, site: Site) => Promise<(fields: FieldWriter) => void>

@@ -1,5 +1,5 @@
 /**
- * Encodes a batch of the log for a Fetch answer: uncompressed, with its checksum, and with the offset gaps that
+ * Encodes a batch of the log for a Fetch response: uncompressed, with its checksum, and with the offset gaps that
  * compaction left.
  *
  * A control batch has one record, which says whether the transaction was committed or aborted. A batch that compaction

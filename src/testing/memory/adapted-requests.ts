@@ -19,7 +19,7 @@ interface Adapted {
 
 /**
  * Completes the library's requests by what it never varies (`acks`, isolation level, one topic), and shortens the
- * answers likewise.
+ * responses likewise.
  */
 export function adapted(request: ApiRequest<ApiName>): Adapted {
   if (request.api === 'Produce') {

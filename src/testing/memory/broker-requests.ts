@@ -1,5 +1,5 @@
 /**
- * What a broker answers to each request, by the parts of the cluster that know.
+ * A broker's response to each request, built by the part of the cluster that has the data.
  *
  * `cluster.ts` has already applied a test's faults and checked that the broker runs.
  */

@@ -14,7 +14,7 @@ interface Broker {
   isUp: boolean
   /** Whether the controller considers the broker alive. It notices a crash only when the session times out. */
   isAlive: boolean
-  /** Set while the process is stopped: clients can connect and send, and get no answer until it resumes. */
+  /** Set while the process is stopped: clients can connect and send, and get no response until it resumes. */
   paused: Deferred<void> | undefined
   sessionTimer: Timer | undefined
 }

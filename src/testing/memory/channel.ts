@@ -1,7 +1,7 @@
 /**
  * Carries the requests of one channel to a broker in memory, over a network that a test controls.
  *
- * It behaves like TCP: requests of one connection are served one at a time and answered in order, a request that was
+ * It behaves like TCP: requests of one connection are served one at a time and in order, a request that was
  * sent before a reset may still arrive, and neither side notices a silent network.
  */
 import type { Runtime, Timer } from '../../base/runtime.js'
@@ -18,7 +18,7 @@ import type { EndTiming } from '../../kafka/requests/response-times.js'
 import { seamVersions } from './seam-versions.js'
 import type { ServedName, ServedOutcome, ServedRequest, ServedResponse, ServingCluster } from './served.js'
 
-/** A request or an answer on its way through the network. */
+/** A request or a response on its way through the network. */
 export interface Passage {
   readonly nodeId: number
   readonly channel: ChannelName

@@ -2,7 +2,7 @@
  * A Kafka cluster in memory: brokers, topics and coordinators, and the methods by which a test stops, moves or disturbs
  * them.
  *
- * `broker-requests.ts` has what a broker answers. Clients reach the cluster in the same process (`connection.ts`) or
+ * `broker-requests.ts` has a broker's responses. Clients reach the cluster in the same process (`connection.ts`) or
  * over TCP (the dev broker); this file knows neither way. What it does not share with a real cluster is listed in
  * `docs/guides/testing.md`.
  */

@@ -1,4 +1,4 @@
-/** The error codes that a broker in memory answers, by Kafka's names. */
+/** The error codes that a broker in memory returns, by Kafka's names. */
 export const code = {
   none: 0,
   offsetOutOfRange: 1,

@@ -1,7 +1,7 @@
 /**
  * The members of one consumer group, its generations and assignments (the classic protocol, KIP-62 and KIP-394).
  *
- * An answer that has to wait for other members is a promise.
+ * A response that has to wait for other members is a promise.
  */
 import type { Runtime, Timer } from '../../base/runtime.js'
 import { code } from './codes.js'
@@ -19,11 +19,11 @@ interface JoinedMember {
   assignment: Uint8Array
   /** Whether the member has sent its SyncGroup in this generation. */
   hasSynced: boolean
-  /** Answers the member's JoinGroup, while that waits for other members. */
+  /** Responds to the member's JoinGroup, while that waits for other members. */
   respondToJoin: ((response: Joined) => void) | undefined
-  /** Answers the member's SyncGroup, while that waits for the leader. */
+  /** Responds to the member's SyncGroup, while that waits for the leader. */
   respondToSync: ((response: Synced) => void) | undefined
-  /** Removes the member after its session timeout; undefined while the member waits for an answer. */
+  /** Removes the member after its session timeout; undefined while the member waits for a response. */
   session: Timer | undefined
 }
 
@@ -221,7 +221,7 @@ export class ConsumerGroup {
     return this.#joinNextGeneration(member)
   }
 
-  /** Begins a rebalance and answers the member when the next generation begins. */
+  /** Begins a rebalance and responds to the member when the next generation begins. */
   #joinNextGeneration(member: JoinedMember): Promise<Joined> {
     member.respondToJoin?.(unjoined(member.memberId, code.rebalanceInProgress))
     member.session?.cancel()
@@ -345,7 +345,7 @@ export class ConsumerGroup {
     }
   }
 
-  /** Restarts the member's session timeout, unless the member waits for an answer. */
+  /** Restarts the member's session timeout, unless the member waits for a response. */
   #restartSession(member: JoinedMember): void {
     member.session?.cancel()
     if (member.respondToJoin !== undefined || member.respondToSync !== undefined) return

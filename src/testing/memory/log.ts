@@ -169,7 +169,7 @@ export class PartitionLog {
     return stable
   }
 
-  /** A function that answers whether the transaction of a batch was aborted. */
+  /** A function that tells whether the transaction of a batch was aborted. */
   abortedBatches(): (batch: StoredBatch) => boolean {
     const ofProducer = groupBy(this.#ended, ({ producerId }) => producerId)
     return ({ transactional, producerId, baseOffset, lastOffset }) => {

@@ -1,4 +1,4 @@
-/** Builds, for each API, the answer that refuses a request: the error code stands wherever a broker would put it. */
+/** Builds, for each API, the response that refuses a request: the error code stands wherever a broker would put it. */
 import type { FetchedPartition, ServedName, ServedRequest, ServedResponse } from './served.js'
 
 export type ProducedPartition = ServedResponse<'Produce'>['topics'][number]['partitions'][number]
@@ -112,7 +112,7 @@ export function refusalOf<A extends ServedName>(request: ServedRequest<A>, error
   return refuse(request, errorCode)
 }
 
-/** Calls `answer` for each partition of each topic, and keeps the order of the request. */
+/** Calls `respond` for each partition of each topic, and keeps the order of the request. */
 export function ofEachPartition<Asked, Reply>(
   topics: readonly { readonly topic: string; readonly partitions: readonly Asked[] }[],
   respond: (asked: Asked, topic: string) => Reply,

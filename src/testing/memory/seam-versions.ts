@@ -1,6 +1,6 @@
 /**
  * The key of each API and the newest version of it that this library sends (I4, constant token). Requests in the same
- * process carry no version, and the answer depends on it. A test compares the table with the codecs of
+ * process carry no version, and the response depends on it. A test compares the table with the codecs of
  * `src/kafka/wire`.
  */
 import type { ApiName } from '../../kafka/requests/api-table.js'

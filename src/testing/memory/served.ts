@@ -1,8 +1,8 @@
 /**
- * The requests that a broker in memory serves, and their answers: those of `kafka/requests/connection.ts`, and what
+ * The requests that a broker in memory serves, and their responses: those of `kafka/requests/connection.ts`, and what
  * other clients send.
  *
- * Types only. The answer can depend on the request's version, which is given beside the request.
+ * Types only. The response can depend on the request's version, which is given beside the request.
  */
 import type { ApiTable, Node } from '../../kafka/requests/api-table.js'
 import type { FetchedBatch, FetchedRecord } from '../../kafka/requests/record-types.js'
@@ -97,7 +97,7 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
     }
     response: ApiTable['Metadata']['response']
   }
-  /** Without a transactional id the answer is for an idempotent producer. */
+  /** Without a transactional id the response is for an idempotent producer. */
   InitProducerId: {
     request: Omit<ApiTable['InitProducerId']['request'], 'transactionalId'> & {
       /** The id of the transactional producer, or null for a producer that is only idempotent. */
@@ -112,7 +112,7 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
     }
     response: ApiTable['Produce']['response']
   }
-  /** From version 5 on the answer carries the producer id and epoch for the client's next transaction. */
+  /** From version 5 on the response carries the producer id and epoch for the client's next transaction. */
   EndTxn: {
     request: ApiTable['EndTxn']['request']
     response: { readonly errorCode: number; readonly producerId: bigint; readonly producerEpoch: number }
@@ -245,7 +245,7 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
     }
     response: { readonly errorCode: number; readonly errorMessage: string | null }
   }
-  /** Answered once all members have joined; only the leader's answer lists them. */
+  /** The response comes once all members have joined. Only the leader's lists them. */
   JoinGroup: {
     request: {
       /** Joins a consumer group. */
@@ -274,7 +274,7 @@ export interface ServedTable extends Omit<ApiTable, Widened> {
       readonly members: readonly { readonly memberId: string; readonly metadata: Uint8Array }[]
     }
   }
-  /** Answered once the group's leader has sent the assignments; other members send none. */
+  /** The response comes once the group's leader has sent the assignments; other members send none. */
   SyncGroup: {
     request: GroupMember & {
       /** Asks for the member's assignment after a rebalance. */
@@ -394,7 +394,7 @@ export type KafkaRequest = {
 export type ServedRequest<A extends ServedName = ServedName> = ServedTable[A]['request'] & { readonly api: A }
 export type ServedResponse<A extends ServedName = ServedName> = ServedTable[A]['response']
 
-/** The outcome of a request: an answer, no answer at all, or the end of its connection. */
+/** The outcome of a request: a response, no response at all, or the end of its connection. */
 export type ServedOutcome<A extends ServedName = ServedName> =
   | { readonly kind: 'response'; readonly response: ServedResponse<A> }
   | { readonly kind: 'silence' }

@@ -40,7 +40,7 @@ interface CoordinatedId {
   state: TransactionalState
   /** How far the clock of the coordinator that began the last transaction was ahead of the runtime's. */
   startAheadMs: number
-  /** Set while a new state is being persisted; other requests for the id are answered 51 meanwhile. */
+  /** Set while a new state is being persisted; other requests for the id get error 51 meanwhile. */
   writing: { settle(isKept: boolean, errorCode: number): void } | undefined
   /**
    * Number of the current attempt to write markers. Callbacks of an earlier attempt, or of an earlier coordinator, are
@@ -60,7 +60,7 @@ export interface CoordinatorsOptions {
 }
 
 /**
- * Up to these versions a fenced client is answered 47 (INVALID_PRODUCER_EPOCH), from the next version on 90
+ * Up to these versions a fenced client gets error 47 (INVALID_PRODUCER_EPOCH), from the next version on 90
  * (PRODUCER_FENCED).
  */
 const lastVersionOfOldFence = { InitProducerId: 3, AddPartitionsToTxn: 1, EndTxn: 1 } as const
@@ -138,7 +138,7 @@ export class TransactionCoordinators {
   }
 
   /**
-   * AddPartitionsToTxn and AddOffsetsToTxn, which answer a fenced client alike. The caller has checked that the
+   * AddPartitionsToTxn and AddOffsetsToTxn, which give a fenced client the same error. The caller has checked that the
    * partitions exist.
    */
   async addPartitions(
@@ -230,7 +230,7 @@ export class TransactionCoordinators {
     return { errorCode: code.none, transactions }
   }
 
-  /** Answers a partition's leader whether the producer has an open transaction that includes the partition; 0 if so. */
+  /** Tells a partition's leader whether the producer has an open transaction that includes the partition; 0 if so. */
   verify(transactionalId: string, idAndEpoch: ProducerIdAndEpoch, at: EnlistedPartition): number {
     const entry = this.#find(transactionalId)
     if (entry === undefined) return code.invalidProducerIdMapping

@@ -64,9 +64,9 @@ export interface ProducerIdAndEpoch {
 
 export type CoordinatorDecision =
   | { readonly kind: 'refuse'; readonly errorCode: number }
-  /** Answered without a new state. */
+  /** The coordinator responds without writing a new state. */
   | { readonly kind: 'response'; readonly idAndEpoch: ProducerIdAndEpoch }
-  /** The new state, to be written before the answer. */
+  /** The new state, to be written before the response. */
   | { readonly kind: 'write'; readonly next: TransactionalState }
   /** An epoch bump during an open transaction. The transaction is aborted one epoch up, and the bump gets error 51. */
   | { readonly kind: 'fence'; readonly next: TransactionalState }

@@ -54,7 +54,7 @@ const maxMessagesBehind = 10
 
 /**
  * @param {Query} query
- * @param {{ members: readonly Member[], isUnserved?: true }} answer
+ * @param {{ members: readonly Member[], isUnserved?: true }} body
  * @returns {Content}
  */
 export function membersContent({ fleet, order }, { members, isUnserved }) {

@@ -200,7 +200,7 @@ export class Model {
     this.#listener.connectionChanged()
   }
 
-  /** Reconnects where the browser does not: after an answer with an error status, and when a connection is silent. */
+  /** Reconnects where the browser does not: after a response with an error status, and when a connection is silent. */
   #check() {
     if (this.#stream === undefined) return
     const silentMs = performance.now() - this.#heardAt

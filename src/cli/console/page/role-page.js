@@ -194,7 +194,7 @@ export class RolePage {
 }
 
 /**
- * Undefined if the console does not know the role yet, or does not answer.
+ * Undefined if the console does not know the role yet, or does not respond.
  * @param {string} role
  * @returns {Promise<History | undefined>}
  */

@@ -52,7 +52,7 @@ async function follow(role, signal) {
   }
 }
 
-/** @param {{ readonly runs: readonly Run[], readonly problem?: string }} answer */
+/** @param {{ readonly runs: readonly Run[], readonly problem?: string }} body */
 function render({ runs, problem }) {
   const next = runs.find(({ outcome }) => outcome === 'due')
   const due = next === undefined ? 'No leader has a schedule for this role now.' : `Next due: ${clock(next.dueAt)}.`

@@ -415,7 +415,7 @@ export class Inbox {
     return timers.firstDueAt <= now && (this.#areTimersNext || undelayed.size === 0) ? timers.take() : undelayed.take()
   }
 
-  // EndTxn is answered before the marker is written. So a sender that has moved to another member may commit a message
+  // EndTxn returns before the marker is written. So a sender that has moved to another member may commit a message
   // while its earlier one still looks open here.
   #holdBack(message: PendingMessage, open: ReadonlyMap<string, OpenMessage>): boolean {
     if (open.size === 0) return false

@@ -2,7 +2,7 @@
  * Tells when the owner of a partition may load a key without asking for the partition's end. No I/O.
  *
  * While a member owns a partition, no other member writes to it. So one end that was asked for during its term covers
- * all earlier owners, and after that only the member's own commits can be missing from the index. EndTxn is answered
+ * all earlier owners, and after that only the member's own commits can be missing from the index. EndTxn returns
  * before the marker is written, so they often are.
  */
 

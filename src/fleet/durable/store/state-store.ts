@@ -320,7 +320,7 @@ export class StateStore {
   }
 
   async #checkLayoutAgain(): Promise<void> {
-    // The index is still taking the records of this answer.
+    // The index is still taking the records of this response.
     await Promise.resolve()
     await this.watchLayout().catch((error: unknown) => {
       if (isCoordinationError(error, 'TOPIC')) this.#endWith(error)

@@ -1,7 +1,7 @@
 /**
  * ApiVersions 0 to 4: the versions that this broker serves, and the cluster's finalized features.
  *
- * The answer names the versions of the codecs in this folder and not those of the cluster's own answer.
+ * The response names the versions of the codecs in this folder, not those that the cluster in memory reports.
  */
 import { noThrottle, type Range, type ServerCodec } from '../server-codec.js'
 

@@ -1,4 +1,4 @@
-/** DescribeAcls 1 and 2, for topics. Any other request is answered as by a cluster without an authorizer. */
+/** DescribeAcls 1 and 2, for topics. Any other request gets the response of a cluster without an authorizer. */
 import type { AclBinding } from '../../../kafka/requests/api-table.js'
 import { code } from '../../memory/codes.js'
 import { noThrottle, type ServerCodec } from '../server-codec.js'

@@ -1,7 +1,7 @@
 /**
  * Fetch 4 to 12, without sessions: a client that asks for a session gets session 0, which means none (KIP-227).
  *
- * The size limits count the encoded bytes. As in Kafka the first batch of an answer is sent whatever its size, since a
+ * The size limits count the encoded bytes. As in Kafka the first batch of a response is sent whatever its size, since a
  * reader could otherwise never pass it; further batches are sent only if they fit.
  */
 

@@ -41,7 +41,7 @@ export const findCoordinator: ServerCodec<CoordinatorQuestion, readonly Coordina
   },
   serve: async ({ keyType, keys }, { ask, advertised }) => {
     const [key] = keys
-    // One key is asked as the seam asks it, whose answer has a message; many are another request there.
+    // Use the single-key request where possible, because only its response has an error message.
     if (key !== undefined && keys.length === 1) {
       const { node, ...rest } = await ask({ api: 'FindCoordinator', keyType, key })
       return [{ key, ...rest, node: advertised(node) }]

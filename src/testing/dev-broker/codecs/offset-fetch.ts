@@ -46,7 +46,7 @@ export const offsetFetch: ServerCodec<OffsetFetchQuestion, ApiResponse<'OffsetFe
       const { partition, offset, leaderEpoch = noLeaderEpoch, metadata, errorCode: ofPartition } = committed
       writer.int32(partition).int64(offset)
       if (version >= 5) writer.int32(leaderEpoch)
-      // Version 1 has no code of the whole answer.
+      // Version 1 has no top-level error code.
       writer
         .string(metadata)
         .int16(version >= 2 ? ofPartition : errorCode)

@@ -2,8 +2,8 @@
  * Produce 3 to 11. Later versions add partitions to the transaction by themselves, which the cluster in memory does not
  * support.
  *
- * A batch with bad bytes is refused here, and the cluster gets the other batches. With `acks` 0 there is no answer, so
- * an error ends the connection: the client has no other way to notice it.
+ * A batch with bad bytes is refused here, and the cluster gets the other batches. With `acks` 0 there is no response,
+ * so an error ends the connection: the client has no other way to notice it.
  */
 import { code } from '../../memory/codes.js'
 import type { ServedRequest, ServedResponse } from '../../memory/served.js'
