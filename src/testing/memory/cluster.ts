@@ -313,7 +313,7 @@ export class MemoryCluster implements ServingCluster {
   }
 
   /**
-   * Makes a transactional id known to its coordinator, with `pair` as its current producer id and epoch. Throws if the
+   * Makes a transactional id known to its coordinator, with this producer id and epoch. Throws if the
    * id is already known.
    *
    * @hidden
