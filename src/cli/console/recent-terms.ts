@@ -10,7 +10,7 @@ import type { RoleRegistry } from './role-registry.js'
 import type { TermLog } from './term-log.js'
 
 const recentMs = 300_000
-/** Each reading takes a whole partition, so many partitions take turns. */
+/** Each reading takes a whole partition, so many partitions are read over several rounds. */
 const maxReadings = 10
 const longestReadMs = 30_000
 /** A role without a change is read again after this time, if the log did not have the term of its status. */
@@ -58,7 +58,7 @@ export function recentTerms(registry: RoleRegistry, log: TermLog, runtime: Runti
     return last.status !== status && runtime.monotonicNow() - last.at >= readAgainMs
   }
 
-  /** The roles that change hands most take turns with those that have waited longest, so neither kind starves. */
+  /** The roles that change hands most alternate with those that have waited longest, so neither kind starves. */
   function inRotation(): readonly Role[] {
     const oldest = [...waiting]
     const busiest = oldest.toSorted((a, b) => registry.terms(b).length - registry.terms(a).length)

@@ -15,7 +15,7 @@ interface Queue {
 
 const queues = new Map<string, Queue>()
 
-/** Calls `connect` at once if there is room, and otherwise in its turn. */
+/** Calls `connect` at once if there is room, and otherwise queues the call. */
 export function enterQueue(origin: string, connect: () => void): void {
   const queue: Queue = queues.get(origin) ?? { connecting: new Set(), waiting: new Map() }
   queues.set(origin, queue)

@@ -1,5 +1,5 @@
 /**
- * The requests of one caller to one member. The calls of one turn of the event loop share a request.
+ * The requests of one caller to one member. The calls of one tick of the event loop share a request.
  *
  * If a response is silent although the member responds to an empty request, something on the way has lost it or holds
  * it back. Its calls are then repeated, and each later call gets a request of its own until a response is seen to

@@ -1,4 +1,4 @@
-/** Writes the outcomes of one request as they come. Those of one turn of the event loop share a signed part. */
+/** Writes the outcomes of one request as they come. Those of one tick of the event loop share a signed part. */
 
 import { type Runtime, type Timer, yieldToEventLoop } from '../../base/runtime.js'
 import { type CallOutcome, encodeCallResponse, type OwnerClock, signatureOf } from '../../format/fleet/call.js'

@@ -20,7 +20,7 @@ export interface PartitionSource extends Pick<CutOptions, 'tailer' | 'deadline'>
   readonly fleet: FleetName
   /** The count by which keys are placed. */
   readonly partitions: number
-  /** The values of timers that may wait for their turn, in characters. More of them take further passes. */
+  /** How many characters of timers' values may wait in memory to be exported. Any more take further passes. */
   readonly timerCharacters: number
   /** Called for a record that belongs to no entity, or lies in another partition than its entity. */
   other(record: TimedRecord): void

@@ -172,7 +172,7 @@ export class Balancer<State> {
         entities,
         isInProgress: (move) => this.#isInProgress(move),
       })
-    // The loads of many entities take several turns of the event loop. A trial plan shows whether they are needed.
+    // The loads of many entities take several ticks of the event loop. A trial plan shows whether they are needed.
     let isAsked = false
     const { streaks } = planWith(() => {
       isAsked = true

@@ -110,7 +110,7 @@ export class IdSweeper {
     if (found.size > 0) yield take()
   }
 
-  /** Returns the pause before the next batch, in ms. One entity's failure does not keep the others from their turn. */
+  /** Returns the pause before the next batch, in ms. One entity's failure does not stop the sweep of the others. */
   async #sweep(candidates: readonly ExpiryCandidate[], signal: AbortSignal): Promise<number> {
     const { membership, runtime, settings, store, warn, mayBeVacant, owns } = this.#options
     const beganAt = runtime.monotonicNow()

@@ -150,7 +150,7 @@ export class PartitionFeed {
     }
   }
 
-  /** `turn` identifies the turn of the event loop in which the function was called. */
+  /** `tick` identifies the tick of the event loop in which the function was called. */
   #successOf(output: FedMessages, yielded: Promise<void>): Success {
     if (yielded !== this.#context.budget.yieldToEventLoop()) return 'waited'
     return countOf(output) > 0 ? 'instant' : 'skipped'

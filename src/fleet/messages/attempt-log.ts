@@ -195,7 +195,7 @@ export class AttemptLog {
     const attempts = pauseEndOf(stored) === Number.POSITIVE_INFINITY ? afterWake(stored, now) : stored
     const hasDied = aloneIn !== undefined && aloneIn !== process.name && uncleanAt !== undefined
     if (hasDied) await this.store(message, withPolicy(retry, attempts, afterDeath(attempts, now), now))
-    // The message may wait long for its turn, and a death meanwhile must not count against it.
+    // The message may wait long in the queue, and a death meanwhile must not count against it.
     else if (aloneIn !== undefined) await this.store(message, { ...attempts, isBesideSlow: undefined })
     else this.setCounts(message, attempts)
   }

@@ -1,4 +1,4 @@
-/** Gives the partitions of a member their turns to begin due messages, and to write their marks. */
+/** Lets a member's partitions begin their due messages in rotation, and has them write their marks. */
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import { type Timer, yieldToEventLoop } from '../../base/runtime.js'
 import type { DurableSettings } from '../durable/options.js'
@@ -26,7 +26,7 @@ const longestSleepMs = 10_000
 export class Scheduler {
   readonly health: MessageHealth
   readonly #options: SchedulerOptions
-  /** The partition that has waited longest for its turn comes first. */
+  /** The partition that has waited longest comes first. */
   readonly #queue = new Set<Mailboxes>()
   readonly #slots: Slots
   readonly #process: AttemptLogOptions['process']
@@ -90,7 +90,7 @@ export class Scheduler {
     for (const mailboxes of this.#queue) this.remove(mailboxes)
   }
 
-  /** Looks for due messages in the next turn of the event loop. */
+  /** Looks for due messages in the next tick of the event loop. */
   wake(): void {
     if (this.#isRoundQueued || this.#queue.size === 0) return
     this.#isRoundQueued = true

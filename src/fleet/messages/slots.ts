@@ -26,7 +26,7 @@ export interface SlotHolder {
   readonly isLoading: boolean
   /** Set while its batch may run methods. They count towards `concurrency` also during the grace of a handover. */
   isReceiving: boolean
-  /** Called at its turn. It must `take` its slot at once. */
+  /** Called when the holder reaches the front of the queue. It must `take` its slot at once. */
   resume(): void
 }
 
@@ -81,7 +81,7 @@ export class Slots implements SearchedFleet {
   readonly #overdue: ExpiryList<SlotHolder>
   /** By partition, how many holders are calling or overdue. */
   readonly #active: number[] = []
-  /** By partition, the holders whose turn has come while their partition had its share. */
+  /** By partition, the holders that reached the front of the queue while their partition had its share. */
   readonly #deferred = new Map<number, Set<SlotHolder>>()
   readonly #queues: Readonly<Record<SlotQueue, Set<SlotHolder>>> = {
     ordinary: new Set(),

@@ -31,7 +31,7 @@ export interface PartitionContext<State> {
   /** The fleet has neither `start` nor `finish`. */
   readonly isBare: boolean
   /**
-   * When an idle entity of any partition last ended in time, in monotonic ms. They all share the turns for `finish`.
+   * When an idle entity of any partition last ended in time, in monotonic ms. They all share one queue for `finish`.
    */
   readonly lastFinish: { at: number }
   /** Notified when a partition takes no further entity. */
@@ -157,7 +157,7 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
     }
     const { left, progressAt } = this.#idle
     if (now - progressAt >= longestStallMs) {
-      // While calls succeed in other partitions, the entities here may only be waiting for their turns.
+      // While calls succeed in other partitions, the entities here may only be waiting in the queue.
       const isHopeless = now - this.#options.lastFinish.at >= longestStallMs
       const stalled = [...left].filter(({ isEnding, finishCalledAt = now }) =>
         isHopeless ? isEnding : now - finishCalledAt >= longestStallMs,
@@ -191,7 +191,7 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
   }
 
   #handOff(entities: ReadonlySet<ServedEntity<State>>, isWanted: (served: ServedEntity<State>) => boolean): void {
-    // `handOff` takes the moves in slices. A lost lease stops all partitions in one turn.
+    // `handOff` takes the moves in slices. A lost lease stops all partitions in one tick of the event loop.
     function* moves(): Generator<Move> {
       for (const served of entities)
         yield { entity: served.name, to: () => undefined, isWanted: () => isWanted(served) }

@@ -65,8 +65,8 @@ export function nextPlan(last: MovePlan, survey: LoadSurvey, source: MoveSource)
     const parties = pending.reduce(afterMove, { own, targets: targetsFor(survey, motive, own) })
     if (parties.targets.length === 0 || !shouldGive(motive, parties.own, survey.means)) continue
     moves = movesFor(survey, motive, parties, source.entities())
-    // If nothing could move, set the count back so that the next attempt comes within one turn (`ticksPerRound`). Each
-    // turn gives this member different receivers. A longer wait could skip turns and meet the same ones every time.
+    // If nothing could move, set the count back so that the next attempt comes within one round (`ticksPerRound`). Each
+    // round gives this member different receivers. A longer wait could skip rounds and meet the same ones every time.
     streaks[motive] = moves.length > 0 ? 0 : Math.max(ticksNeeded[motive] - ticksPerRound, 0)
   }
   const isStuck = moves.length === 0 && pending.length === 0 && shouldGive('relief', own, survey.means)

@@ -47,8 +47,8 @@ export const fullAbove = 0.8
 const underusedBelow = 0.35
 const floors: Means = { bytes: minByteGap, entities: 500 }
 /**
- * Only one member at a time hands entities to a given receiver, for a turn of this many 5 s ticks. A move takes two
- * ticks to show in the receiver's published load, so a turn of three lets the next member see its predecessor's move.
+ * Only one member at a time hands entities to a given receiver, for a round of this many 5 s ticks. A move takes two
+ * ticks to show in the receiver's published load, so a round of three lets the next member see its predecessor's move.
  */
 export const ticksPerRound = 3
 

@@ -206,7 +206,7 @@ export class EntityTerms<State> {
 
   /**
    * Hands entities to other members: aborts their signals, runs `finish` for 16 at a time, and writes the new owners in
-   * shared transactions. An entity is served until its turn comes. An entity that is already ending keeps its
+   * shared transactions. An entity is served until its move begins. An entity that is already ending keeps its
    * destination, but its handles are ended within `graceMs`. Resolves when all these terms are over; never rejects.
    */
   async handOff(moves: Iterable<Move>, options: HandoffOptions): Promise<void> {
@@ -267,7 +267,7 @@ export class EntityTerms<State> {
   ): Promise<void> {
     const { membership, runtime } = this.#options
     this.#isLeaving = true
-    // Each move is built at its turn. Building all first would use up much of the time, with 300,000 entities.
+    // Build each move only when it begins: with 300,000 entities, building all first would use up much of the time.
     const end = async (isWanted: (phase: Phase) => boolean): Promise<void> => {
       const byRank: Record<HandoffRank, ServedEntity<State>[]> = [[], [], []]
       for (const served of this.values()) {
@@ -466,7 +466,7 @@ function* namesOwnedBy({ entities, owned }: FleetView, session: bigint): Generat
 
 type HandoffRank = 0 | 1 | 2
 
-// Sort key for a handoff, lowest first. Entities that are not being served need not wait for a turn. Entities in use
+// Sort key for a handoff, lowest first. Entities that are not being served need not wait for a permit. Entities in use
 // come before idle ones, because their callers need time to close their handles.
 function handoffRankOf({ phase, isInUse }: Pick<ServedEntity<unknown>, 'phase' | 'isInUse'>): HandoffRank {
   if (phase !== 'serving') return 0

@@ -33,7 +33,7 @@ export class Slices implements Gate {
     return this.#cost > costPerSlice || now > this.#endsAt ? this.#next : undefined
   }
 
-  // The next turn is asked for when the slice begins, so that it is already due when the slice is used up.
+  // Asks for the event loop's next tick when the slice begins, so that the tick is due when the slice is used up.
   #begin(now: number): void {
     this.#cost = 0
     this.#endsAt = now + sliceMs

@@ -61,7 +61,7 @@ function replacedBy(
   )
 }
 
-/** Nobody knows which old member stops next. Taking turns leaves equally little to read, whichever it is. */
+/** Nobody knows which old member stops next. Rotating among them leaves equally little to read, whichever it is. */
 function someOfEach(lists: readonly (readonly number[])[]): readonly number[] {
   const longest = Math.max(0, ...lists.map(({ length }) => length))
   const rounds = Array.from({ length: longest }, (_, round) => lists.flatMap((list) => list[round] ?? []))

@@ -6,7 +6,7 @@ import { byteReader, byteWriter, expectEnd, formatError, readInt16, writeInt16, 
 import { type Role, readRole, roleBytes } from '../names.js'
 import { formatVersion, readVersion } from '../version.js'
 
-/** A role's runs take turns in so many keys, so that compaction removes the older runs. */
+/** A role's runs rotate through this many keys, so that compaction removes the older runs. */
 export const runKeyCount = 32
 
 export type NotesKey =

@@ -102,7 +102,7 @@ export class StoreWriter {
   }
 
   async #run<T>(job: (transaction: Transaction, deadline: Deadline) => Promise<T>, deadline: Deadline): Promise<T> {
-    // Lets the other calls of this turn of the event loop join the transaction.
+    // Lets the other calls of this tick of the event loop join the transaction.
     await sleep(this.#services.runtime, 0, deadline.signal)
     if (this.#epoch === undefined || this.#epoch.taint !== undefined)
       this.#epoch = await this.#bump(this.transactionalId, deadline)

@@ -165,7 +165,7 @@ class LinkConnection extends MemoryConnection {
     const response = super.request<A>(node, channel, request, options)
     const asked: ApiRequest<ApiName> = request
     if (asked.api !== 'Fetch' || asked.minBytes === 0 || asked.maxWaitMs === 0) return response
-    // Responses arrive without a turn of the event loop, so a poll that reads a long log would block it.
+    // Responses arrive within one tick of the event loop, so a poll that reads a long log would block it.
     return response.then((response) =>
       isFarBehind(response as ApiResponse<'Fetch'>) ? sleep(this.#runtime, 0).then(() => response) : response,
     )

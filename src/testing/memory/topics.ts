@@ -1,6 +1,6 @@
 /**
  * The topics of the cluster: creates, deletes, lengthens and configures them. Replicas are placed on the brokers in
- * turn.
+ * rotation.
  */
 import type { Runtime } from '../../base/runtime.js'
 import type { ProducedBatch } from '../../kafka/requests/record-types.js'

@@ -310,7 +310,7 @@ const palette = ['#0072b2', '#e69f00', '#009e73', '#cc79a7', '#56b4e9', '#d55e00
 const hues = new Map()
 
 /**
- * Holders get the colours in turn, so that no two of eight share one.
+ * Holders get the colours in rotation, so that no two of eight share one.
  * @param {string} name
  */
 function hueOf(name) {

@@ -149,7 +149,7 @@ export class Inbox {
     return [...this.#long].flatMap(([entity, { size }]) => (size < longQueue ? [] : { entity, due: size }))
   }
 
-  /** It may be too high, by references to deleted messages that have not had their turn. */
+  /** It may be too high, because a deleted message counts until its reference reaches the front of the queue. */
   dueCountAt(now: number): number {
     let count = this.#pausedMessages + this.#waiting.undelayed.size + this.#waiting.timers.countDue(now)
     for (const { queue } of this.#held.values()) count += queue.size
@@ -281,7 +281,7 @@ export class Inbox {
     return true
   }
 
-  /** Stops all that the mark covers, so that no count or discard depends on a message having had its turn. */
+  /** Stops all that the mark covers, so that counts and discards do not depend on a message's place in the queue. */
   stopCovered(): void {
     const { watermark } = this.storedWatermark
     if (watermark === undefined) return
@@ -314,7 +314,7 @@ export class Inbox {
 
   /**
    * Moves the messages that are due at `now` to `dueOf` their entities, and yields the entity of each. A step may yield
-   * nothing, so that the caller can limit its work. Timers and undelayed messages take turns, so a flood of one kind
+   * nothing, so that the caller can limit its work. Timers and undelayed messages alternate, so a flood of one kind
    * does not stop the other. The caller must not await anything between two steps.
    */
   *admitDue(now: number): Generator<EntityName | undefined> {

@@ -1,7 +1,7 @@
 /**
  * Decides when the functions of a member's updates begin, so that they leave the event loop time to renew the lease.
  *
- * Functions begin only during the first *slice* of a turn of the event loop. An async function may compute after an
+ * Functions begin only during the first *slice* of a tick of the event loop. An async function may compute after an
  * `await`, where nothing can stop it. So only a *window* of them may be pending at once. The window grows while they
  * really wait, and shrinks when they block the event loop.
  */
@@ -20,7 +20,7 @@ const busyMs = 1_000
 export class LoopBudget {
   readonly #runtime: Runtime
   readonly #sliceMs: number
-  /** Callers' updates and messages take turns, so that a backlog of one kind does not stop the other. */
+  /** Callers' updates and messages alternate, so that a backlog of one kind does not stop the other. */
   readonly #queues = [new Set<() => void>(), new Set<() => void>()] as const
   readonly #roomMade = new Notifier()
   #slice: { readonly endsAt: number; readonly over: Promise<void> } | undefined
