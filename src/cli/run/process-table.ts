@@ -13,7 +13,7 @@ const msPerTick = 10
 const lineBuffer = Buffer.alloc(2_048)
 
 /**
- * `marks` are the command's variables, as `NAME=value`. On Linux, `onlyPids` limits the table. It is empty if the
+ * Each of `commandVariables` has the form `NAME=value`. On Linux, `onlyPids` limits the table. It is empty if the
  * system does not tell.
  */
 export function processTable(commandVariables: readonly string[], onlyPids?: readonly number[]): ProcessTable {

@@ -13,7 +13,7 @@ export interface Tail {
   readonly from: bigint
 }
 
-/** An idle fleet writes marks and attempts, and deletes expired ids. None of that counts. Throws as `passOver`. */
+/** An idle fleet writes watermarks and attempts, and deletes expired ids. None of that counts. Throws as `passOver`. */
 export async function hasChanged(services: Services, pass: PassOptions, tail: Tail): Promise<boolean> {
   const swept = new Set<string>()
   for await (const records of passOver(services, tail.partition, { ...pass, from: tail.from })) {

@@ -14,7 +14,7 @@ export type MailboxesOptions = Omit<MailboxContext, 'attempts' | 'emptied' | 'pa
 export class Mailboxes {
   readonly partition: number
   readonly inbox: Inbox
-  /** A fleet without `receive` writes no marks. */
+  /** A fleet without `receive` writes no watermarks. */
   readonly watermarkWriter: WatermarkWriter | undefined
   readonly #context: MailboxContext
   readonly #pauses = new Pauses()

@@ -72,7 +72,7 @@ function withValues(
   const pendingOf = (records: readonly ReturnType<StateStore['inMemory']>[]): LoadedMessage[] => {
     const all = messages.map(({ afterMs, id, entity, ref, key }, index) => {
       const value = records[index]?.value
-      // The read of `newest` may also have brought the last mark of an earlier owner.
+      // The read of `newest` may also have brought the last watermark of an earlier owner.
       return value && !inbox.stops(ref) ? { afterMs, id, entity, ref, key, value } : void attempts.forget(id)
     })
     return all.every((one) => one !== undefined) ? all : all.filter((one) => one !== undefined)

@@ -1,4 +1,4 @@
-/** Lets a member's partitions begin their due messages in rotation, and has them write their marks. */
+/** Lets a member's partitions begin their due messages in rotation, and has them write their watermarks. */
 import { inNoCallersContext } from '../../base/reentrancy.js'
 import { type Timer, yieldToEventLoop } from '../../base/runtime.js'
 import type { DurableSettings } from '../durable/options.js'

@@ -1,7 +1,7 @@
 /**
- * Decides which mark a partition gets next. Pure.
+ * Decides which watermark a partition gets next. Pure.
  *
- * A mark is made from the messages that are still pending, and from no clock's promise. So it stays true for ever,
+ * A watermark is computed from the pending messages, and relies on no clock. So it stays true for ever,
  * whoever writes it and however late.
  */
 import { covers, maxExceptions, type Watermark } from '../../format/fleet/watermark.js'
@@ -26,7 +26,7 @@ export interface WatermarkFacts {
 const clockSlackMs = 5_000
 const exceptionsPerKind = maxExceptions / 2
 
-/** Undefined if the next mark would cover no further deletion, or has to wait. */
+/** Undefined if the next watermark would cover no further deletion, or has to wait. */
 export function nextWatermark(facts: WatermarkFacts): Watermark | undefined {
   const { topicId, stored, settledBelow, brokerNow, deleted, walk, isPending } = facts
   const before = stored ?? { offset: 0, dueAt: 0, except: [] }
@@ -41,7 +41,7 @@ export function nextWatermark(facts: WatermarkFacts): Watermark | undefined {
   })
   const pending = [...undelayed.cut(), ...timers.cut()]
   const [offset, dueAt] = [undelayed.limit, timers.limit]
-  // A mark that went back would let a stopped message through.
+  // A watermark that went back would let a stopped message through.
   if (offset < before.offset || dueAt < before.dueAt) return undefined
   const except = new Set(pending.map((ref) => ref.offset).filter((one) => one < offset))
   const coversMore =

@@ -1,4 +1,4 @@
-/** Writes the marks of one partition during one term. */
+/** Writes the message watermarks of one partition during one term. */
 import { shortestRetentionMs } from '../../base/retention.js'
 import type { Runtime } from '../../base/runtime.js'
 import { encodeWatermark, type Watermark, watermarkKey, watermarkKeyBytes } from '../../format/fleet/watermark.js'
@@ -27,13 +27,13 @@ export function lapseText(topic: string, partitions: readonly number[]): string 
 
 export class WatermarkWriter {
   readonly #options: WatermarkWriterOptions
-  /** The index may lack this mark yet. */
+  /** The index may not have read this watermark yet. */
   #written = noWatermark
   #writing: Promise<void> | undefined
   #failure: { readonly error: unknown; readonly pauseMs: number; readonly at: number } | undefined
-  /** Deletions that the mark has not reached, and since when, in monotonic ms. */
+  /** Deletions that the watermark has not reached, and since when, in monotonic ms. */
   #uncovered: (WatermarkBounds & { readonly since: number; isReported?: true }) | undefined
-  /** The end of the partition when it last needed no mark. Only a further record can change that. */
+  /** The end of the partition when it last needed no watermark. Only a further record can change that. */
   #idleAt: number | undefined
 
   constructor(options: WatermarkWriterOptions) {
@@ -55,7 +55,8 @@ export class WatermarkWriter {
   }
 
   /**
-   * Writes the term's last mark. Call it when all other writes have settled. Undefined if there is nothing to await.
+   * Writes the term's last watermark. Call it when all other writes have settled. Undefined if there is nothing to
+   * await.
    */
   finish(): Promise<void> | undefined {
     if (this.#writing !== undefined) return this.#writing.then(() => this.finish())
@@ -91,7 +92,7 @@ export class WatermarkWriter {
     const { membership, store, partition, inbox } = this.#options
     const index = store.reachableIndexOf(partition)
     if (store.topicId === undefined || index === undefined) return undefined
-    // The index may be incomplete, or lack a newer mark, which the next one must not fall behind.
+    // The index may be incomplete, or lack a newer watermark, which the next one must not fall behind.
     if (!index.isCurrent(watermarkKeyBytes)) return void index.catchUp()
     if (this.#idleAt === index.settledBelow) return undefined
     const watermark = nextWatermark({

@@ -99,7 +99,7 @@ export interface CountedMessages {
 export interface StoredMessages extends CountedMessages {
   /** Those that lie in another partition than their entity, and so are never received. Only a whole fleet has any. */
   readonly misplaced: CountedMessages
-  /** Those that have come back below the mark of their partition. */
+  /** Those that have come back below the watermark of their partition. */
   readonly stopped: CountedMessages
 }
 

@@ -44,7 +44,7 @@ export interface EntityRecord extends StoredState {
   readonly message: StateMessage
   /** The record lies in another partition than its entity, where no member looks for it. */
   readonly isMisplaced?: true
-  /** The mark of the record's partition. */
+  /** The watermark of the record's partition. */
   readonly watermark?: Watermark | undefined
   /** Whether the entity has a state. Only set if the selection `tracksStates`. */
   readonly hasState?: boolean
@@ -78,7 +78,7 @@ export interface Passes extends StateTopic, PassOptions {
   readonly limit: NonNullable<PassOptions['limit']>
 }
 
-/** The newest offsets of a partition's wanted keys, and its mark. */
+/** The newest offsets of a partition's wanted keys, and its watermark. */
 interface Newest {
   readonly offsets: KeyHashTable
   readonly states: KeyHashTable | undefined

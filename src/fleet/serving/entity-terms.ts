@@ -252,8 +252,8 @@ export class EntityTerms<State> {
    * Ends every term and starts no new one. Resolves when all terms are over, or when the signal aborts.
    *
    * Before this call, the caller must queue the write that marks this member as leaving. Handoffs are written after
-   * that mark, so stopping entities earlier would only leave them unserved. They are therefore served until the log
-   * shows the mark, or a short timeout. Then `stopWork` is called, and each goes to the member that `successorOf`
+   * that write, so stopping entities earlier would only leave them unserved. They are therefore served until the log
+   * shows the write, or a short timeout. Then `stopWork` is called, and each goes to the member that `successorOf`
    * picks.
    *
    * After the signal no further `finish` is called. With `last`, the notes of earlier calls are still awaited.

@@ -51,7 +51,8 @@ export const discardValue: string = `{"version":${formatVersion}}`
 /** A header of the tombstone of a request to discard. Its value is a `DiscardOutcome`. Release 0.4.0 writes none. */
 export const discardOutcomeHeader = 'mandate-outcome'
 /**
- * `too-late`: the message was no longer pending, so nothing was discarded. `stopped`: it had come back below the mark.
+ * `too-late`: the message was no longer pending, so nothing was discarded. `stopped`: it had come back below the
+ * watermark.
  */
 export const discardOutcomes = ['discarded', 'too-late', 'stopped'] as const
 export type DiscardOutcome = (typeof discardOutcomes)[number]

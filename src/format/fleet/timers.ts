@@ -121,7 +121,7 @@ export function isTimerName(name: unknown): name is string {
 
 /**
  * Whether the timers of the record at `offset` do not count. Release 0.4.0 forgets an entity without its timers. And a
- * record that the mark covers was deleted, and has come back from a stale replica.
+ * record that the watermark covers was deleted, and has come back from a stale replica.
  */
 export function areVoid(
   [first]: readonly StoredTimer[],

@@ -1,7 +1,9 @@
 /**
- * The mark of a state partition, below which no message is pending. `golden-vectors/messages.md` describes it.
+ * The message watermark of a state partition, below which no message is pending. `golden-vectors/messages.md` describes
+ * it.
  *
- * Compaction removes the tombstones of messages, so a replica that was away may never get them. It does get the mark.
+ * Compaction removes the tombstones of messages, so a replica that was away may never get them. It does get the
+ * watermark.
  */
 import { utf8 } from '../bytes.js'
 import { formatVersion } from '../version.js'
@@ -9,7 +11,7 @@ import { documentIn, integerIn, isWithin, textIn } from './document.js'
 
 /** Each message below `offset` that was due before `dueAt` is received or discarded, unless `except` has its offset. */
 export interface Watermark {
-  /** In 32 hex digits. A copy of the topic has other offsets, so the mark says nothing there. */
+  /** In 32 hex digits. A copy of the topic has other offsets, so the watermark does not apply there. */
   readonly topicId: string
   readonly offset: number
   /** In ms since 1970, on the brokers' clock. */
@@ -50,7 +52,7 @@ export function decodeWatermark(bytes: Uint8Array): Watermark {
   return { topicId, offset, dueAt, except }
 }
 
-/** The mark of a record, if it counts in this topic. A doubtful one does not, because it might stop a good message. */
+/** The record's watermark, if it applies to this topic. A doubtful one is ignored: it might stop a good message. */
 export function watermarkIn(
   { value, offset }: { readonly value: Uint8Array | null; readonly offset: bigint },
   topicId: string | undefined,

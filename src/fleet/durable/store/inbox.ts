@@ -1,9 +1,9 @@
 /**
- * The only holder of the pending messages of one partition, so the mark needs nothing else. It is a part of the
+ * The only holder of the pending messages of one partition, so the watermark needs nothing else. It is a part of the
  * partition's index, which has their keys. Their bodies stay in Kafka.
  *
- * A message is *waiting*, *held* behind an open transaction, *due* for its entity's mailbox, or *stopped* by the mark.
- * The named timers of an entity wait as one message, which is due with the earliest of them.
+ * A message is *waiting*, *held* behind an open transaction, *due* for its entity's mailbox, or *stopped* by the
+ * watermark. The named timers of an entity wait as one message, which is due with the earliest of them.
  */
 import { utf8 } from '../../../format/bytes.js'
 import { parseAttemptsKey } from '../../../format/fleet/attempts.js'
@@ -79,7 +79,7 @@ const noneDue = { dueAt: Number.POSITIVE_INFINITY }
 export class Inbox {
   /** Stopped messages do not count. */
   count = 0
-  /** The newest record of a mark that the index has read. Its `mark` is undefined if it does not count. */
+  /** The newest record of a watermark that the index has read. Its `watermark` is undefined if it does not count. */
   storedWatermark: StoredWatermark = noWatermark
   /** The greatest offset and due time that a deleted message may have had. Both are negative if none was deleted. */
   readonly deleted = { offset: -1, dueAt: -1 }
@@ -95,7 +95,7 @@ export class Inbox {
   readonly #discards = new Map<string, MessageKey>()
   /** By the offset of a record of named timers, how many it holds. The usual count of 1 is left out. */
   readonly #timerCounts = new Map<number, number>()
-  /** By offset, the messages that have come back below the mark. */
+  /** By offset, the messages that have come back below the watermark. */
   readonly #stopped = new Map<number, MessageRef>()
   /** The offsets of messages whose keys are malformed, or belong to another partition. */
   readonly #ignored = new Set<number>()
@@ -245,7 +245,7 @@ export class Inbox {
     return this.#options.offsets().hashOf(key)
   }
 
-  /** Makes the next mark reach this offset and this due time. */
+  /** Makes the next watermark reach this offset and this due time. */
   trackDeleted(offset: number, dueAt = -1): void {
     this.deleted.offset = Math.max(this.deleted.offset, offset)
     this.deleted.dueAt = Math.max(this.deleted.dueAt, dueAt)
@@ -260,13 +260,14 @@ export class Inbox {
     this.#options.changed()
   }
 
-  /** Undefined if the index shows that the message is deleted, or the mark stops it. */
+  /** Undefined if the index shows that the message is deleted, or the watermark stops it. */
   find(ref: MessageRef): PendingMessage | undefined {
     return this.stops(ref) ? undefined : this.#messageAt(ref)
   }
 
   /**
-   * Whether the mark says that the message was deleted. If the index still has it, it counts as stopped from now on.
+   * Whether the watermark says that the message was deleted. If the index still has it, it counts as stopped from now
+   * on.
    */
   stops(ref: MessageRef): boolean {
     if (this.#stopped.has(ref.offset)) return true
@@ -281,7 +282,9 @@ export class Inbox {
     return true
   }
 
-  /** Stops all that the mark covers, so that counts and discards do not depend on a message's place in the queue. */
+  /**
+   * Stops all that the watermark covers, so that counts and discards do not depend on a message's place in the queue.
+   */
   stopCovered(): void {
     const { watermark } = this.storedWatermark
     if (watermark === undefined) return

@@ -44,7 +44,7 @@ export interface IndexOptions {
 type OpenRecords = ReadonlyMap<string, readonly SettledRecord[]>
 
 const unlimited: Deadline = { expiresAt: Number.POSITIVE_INFINITY }
-/** A mark's own record and its commit marker follow it, and call for no further mark. */
+/** A watermark's record and its commit marker take two offsets. They alone are no reason to write another. */
 const offsetsOfWatermark = 2
 
 /** After so long without a message, the owner no longer fetches after each of its own commits. */
