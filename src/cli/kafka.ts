@@ -1,4 +1,4 @@
-/** Makes the options `kafka` and `logger` of a client, and notes why its connections fail. It opens no connection. */
+/** Makes the options `kafka` and `logger` of a client, and records why its connections fail. It opens no connection. */
 import { type Logger, standbyEvent } from '../telemetry/diagnostics.js'
 import { inShellWords } from './output/shell-words.js'
 

@@ -42,7 +42,7 @@ export async function callEntity(operands: readonly string[], flags: CallFlags &
       throw new CommandError(exitCodes.notHeld, `The fleet '${fleet}' has no member; start a process that serves it`)
     }
     const late = new AbortController()
-    // For a reason of this kind, the call notes whether it may have taken effect.
+    // For a reason of this kind, the call records whether it may have taken effect.
     const timeout = new DOMException(`The call got no response within ${timeoutMs} ms`, 'TimeoutError')
     // The default of --timeout-ms is shorter than an attempt may take, so only a typed one cuts the call short.
     const timer =

@@ -37,8 +37,8 @@ const pauseAfterLossMs = 1_000
 /** A resignation that takes longer than this is explained to the user. */
 const slowAfterMs = 2_000
 /**
- * After a signal, a slow broker has this long to note that the role is given up. Otherwise the role is free only after
- * a lease.
+ * After a signal, a slow broker has this long to record that the role is given up. Otherwise the role is free only
+ * after a lease.
  */
 const closeAfterSignalMs = 3_000
 /** The same if no broker has responded lately: there is little hope, and a person waits for the prompt. */

@@ -112,7 +112,7 @@ export function compensationIn(calls: readonly InnerCall[], error: unknown): Inn
   for (const [at, call] of calls.entries()) {
     if (firstAfterFailure.has(at)) lastFailureAt = at
     const wasChangedBefore = (firstChangeOf.get(call.target) ?? at) < lastFailureAt
-    // The retry of a failed call undoes nothing. A failed undo is not noted, so that its retry counts.
+    // The retry of a failed call undoes nothing. A failed undo is not recorded, so that its retry counts.
     if (wasChangedBefore && !failedDigests.has(call.digest)) {
       if (call.effect === 'committed') return call
       continue

@@ -107,7 +107,7 @@ export class MethodRun implements MethodHooks {
     return [...(this.#request?.within ?? []), this.origin].slice(-maxCycleLength)
   }
 
-  /** Notes a further inner call. @throws `TRANSACTION_ABORTED` if this run was given up */
+  /** Records a further inner call. @throws `TRANSACTION_ABORTED` if this run was given up */
   innerCall(fleet: string, entity: string, method: string | null, input: string, isRead: boolean): InnerCall {
     if (this.control.isGivenUp) throw this.givenUpError()
     const digest = fingerprintDigest(JSON.stringify([this.origin, fleet, entity, method]) + input)
@@ -133,7 +133,7 @@ export class MethodRun implements MethodHooks {
     return this.calls?.filter(({ phase }) => phase === 'open') ?? []
   }
 
-  /** Notes the failure of an inner call before the method hears of it. */
+  /** Records the failure of an inner call before the method hears of it. */
   trackInnerCall(call: InnerCall, answer: Promise<unknown>): Promise<unknown> {
     return answer.catch((error: unknown) => {
       call.failure = { error, callsBegun: this.calls?.length ?? 0 }

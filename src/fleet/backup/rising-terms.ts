@@ -1,7 +1,7 @@
 /**
  * Keeps terms rising from a fleet to its copy.
  *
- * A term is an offset in the partition of the fleet topic to which the fleet's name hashes. So an export notes where
+ * A term is an offset in the partition of the fleet topic to which the fleet's name hashes. So an export records where
  * that partition ends, and an import pads the partition of the copy. Neither fails if it cannot, because the data
  * matters more.
  */

@@ -1,4 +1,4 @@
-/** Notes how this process's calls for entities end, for `health`. */
+/** Tracks how this process's calls for entities end, for `health`. */
 
 import type { ServerResponse } from 'node:http'
 import { isCoordinationError } from '../../base/errors.js'

@@ -88,7 +88,7 @@ export class PartitionLog {
     return state !== undefined && state.transactionStart >= 0n && state.epoch === producerEpoch
   }
 
-  /** Notes that the coordinator is about to be asked whether the batch belongs to an open transaction. */
+  /** Records that the coordinator is about to be asked whether the batch belongs to an open transaction. */
   verify({ producerId, producerEpoch: epoch, baseSequence: lowestSequence }: ProducedBatch): void {
     const known = this.#verified.get(producerId)
     const isLower = known?.epoch === epoch && lowestSequence < known.lowestSequence

@@ -82,7 +82,7 @@ export function trackBatch(
   if (batch.transactional && state.transactionStart < 0n) state.transactionStart = position.baseOffset
 }
 
-/** Notes a marker that was appended; returns the first offset of the transaction that it ends, if one was open. */
+/** Tracks a marker that was appended; returns the first offset of the transaction that it ends, if one was open. */
 export function trackMarker(
   states: Map<bigint, ProducerState>,
   marker: { readonly producerId: bigint; readonly producerEpoch: number; readonly timestamp: bigint },

@@ -245,7 +245,7 @@ function copyOf(page: Page, from: number, firstOffset: number): Content {
   return copy
 }
 
-/** Notes a record of `size` bytes that was written at the page's `end`. */
+/** Adds the entry for a record of `size` bytes that was written at the page's `end`. */
 function addEntry(page: Content, delta: number, size: number): void {
   const at = entryAt(page, entriesBelow(page, delta))
   const free = entryAt(page, page.entries)

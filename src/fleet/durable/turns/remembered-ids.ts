@@ -64,7 +64,7 @@ export interface IdsWrite {
 
 export const noIds: LoadedIds = { first: 0, next: 0, records: [], newest: [] }
 
-/** An answer of at most this length takes no more memory than the note of its record. */
+/** An answer of at most this length takes no more memory than a reference to its record. */
 const maxKeptCharacters = 8
 const maxHeaderCharacters = 512
 const maxRecordCharacters = 64 * 1024

@@ -53,7 +53,7 @@ export class Update {
   method: MethodHooks | undefined
   /** Set if the function receives a message. */
   messageId: string | undefined
-  /** Set with `messageId`. It notes an inner call, and returns how many ms ago the message may first have made it. */
+  /** Set with `messageId`. It records an inner call, and returns how many ms ago the message may first have made it. */
   ageOfCall: ((id: string, isOwnId: boolean) => number) | undefined
   /** When its function is given up, once that has returned a promise. */
   overdueAt: number | undefined
