@@ -167,7 +167,7 @@ async function untilEnded(
   }
 }
 
-/** Whether the signal has ended the command: directly, or through a trap such as `trap 'exit 1' SIGHUP`. */
+/** Whether the signal has ended the command: directly, or through a trap such as `trap 'exit 1' HUP`. */
 function hasEnded({ signal, at }: Received, status: ExitStatus, { onRequestMs }: Grace): boolean {
   return status === signal || (status !== exitCodes.ok && systemRuntime.monotonicNow() - at < onRequestMs)
 }
