@@ -131,7 +131,7 @@ export class Mailbox implements BatchOwner {
     return this.#failure === undefined ? (this.#borrowedAt ?? now) - this.#due.earliestDueAt : 0
   }
 
-  /** Records a request to discard the message, or its record of attempts. */
+  /** Queues a request to discard the message, or its record of attempts. */
   discard(message: MessageKey): this {
     this.#due.discards = (this.#due.discards ?? new Map()).set(message.id, message)
     return this

@@ -55,8 +55,8 @@ export class WatermarkWriter {
   }
 
   /**
-   * Writes the term's last watermark. Call it when all other writes have settled. Undefined if there is nothing to
-   * await.
+   * Writes the term's last watermark. Call it when all other writes have settled.
+   * Returns undefined if there is nothing to await.
    */
   finish(): Promise<void> | undefined {
     if (this.#writing !== undefined) return this.#writing.then(() => this.finish())

@@ -1,9 +1,9 @@
 /**
- * The message watermark of a state partition, below which no message is pending. `golden-vectors/messages.md` describes
- * it.
+ * The message watermark of a state partition, below which no message is pending. The format is in
+ * `golden-vectors/messages.md`.
  *
- * Compaction removes the tombstones of messages, so a replica that was away may never get them. It does get the
- * watermark.
+ * Compaction removes the tombstones of messages, so a replica that was away may never get them. Compaction keeps the
+ * newest watermark, so the replica does get that.
  */
 import { utf8 } from '../bytes.js'
 import { formatVersion } from '../version.js'

@@ -313,8 +313,8 @@ export class MemoryCluster implements ServingCluster {
   }
 
   /**
-   * Makes a transactional id known to its coordinator, with this producer id and epoch. Throws if the
-   * id is already known.
+   * Makes a transactional id known to its coordinator, with this producer id and epoch. Throws if the id is already
+   * known.
    *
    * @hidden
    */

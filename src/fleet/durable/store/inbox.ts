@@ -266,8 +266,7 @@ export class Inbox {
   }
 
   /**
-   * Whether the watermark says that the message was deleted. If the index still has it, it counts as stopped from now
-   * on.
+   * Whether the watermark shows the message as deleted. If the index still has it, it counts as stopped from now on.
    */
   stops(ref: MessageRef): boolean {
     if (this.#stopped.has(ref.offset)) return true
