@@ -115,7 +115,7 @@ function expectToHold(lock: string, pids: readonly number[]): void {
   expect(holders()).toEqual(pids)
 }
 
-interface ProducerIdAndEpoch {
+interface LeaderAndStandby {
   readonly role: string
   readonly lock: string
   readonly leader: Child
@@ -142,7 +142,7 @@ describeWithKafka('the workers of mandate run', { nodes: 1, transactionVersion: 
     work: string,
     wrap = (script: string) => script,
     before: string[] = [],
-  ): Promise<ProducerIdAndEpoch> {
+  ): Promise<LeaderAndStandby> {
     const role = freshName('leftovers')
     const lock = join(folder, role)
     writeFileSync(lock, '', { mode: 0o644 })
@@ -193,7 +193,7 @@ describeWithKafka('the workers of mandate run', { nodes: 1, transactionVersion: 
       /** One worker ends at TERM, and one only at KILL. */
       async function startWorkers(
         before?: string[],
-      ): Promise<ProducerIdAndEpoch & { readonly workers: readonly number[] }> {
+      ): Promise<LeaderAndStandby & { readonly workers: readonly number[] }> {
         const work = `${workerCommand('tidy', 'ends')} & ${workerCommand('stubborn', 'stays')}; true`
         const pair = await startPair(work, as('nobody'), before)
         const started = await Promise.all(['tidy', 'stubborn'].map((name) => nextOf(pair.leader, name, 'started')))

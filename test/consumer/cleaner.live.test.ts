@@ -54,8 +54,8 @@ async function openView(services: Services, view: OwnView, topic: string, logs: 
     longestSilenceMs: segmentMs,
     needs: view === ownViews.state ? { keysAndValuesOf: ['/received'] } : undefined,
   }
-  const follower = new Tailer(services.cluster, options)
-  const inPartition = view.open(services, follower)
+  const tailer = new Tailer(services.cluster, options)
+  const inPartition = view.open(services, tailer)
   const lookups = logs.map((log) => ({ log, lookup: inPartition(log.partition) }))
   const rowsOf = ({ log, lookup }: (typeof lookups)[number]) =>
     Promise.all(
@@ -63,7 +63,7 @@ async function openView(services: Services, view: OwnView, topic: string, logs: 
         view.waitsForMarkers && log.openNames.includes(name) ? -1 : await lookup(name, soon(services)),
       ),
     )
-  return { read: (): Promise<Rows> => Promise.all(lookups.map(rowsOf)), [Symbol.dispose]: () => follower.close() }
+  return { read: (): Promise<Rows> => Promise.all(lookups.map(rowsOf)), [Symbol.dispose]: () => tailer.close() }
 }
 
 function newestIn(records: readonly PlainRecord[], { nameAt }: CleanedLog): Rows[number] {

@@ -63,7 +63,7 @@ const table: readonly [string, readonly ReadRecord[], string, string, number, Lo
 
 const unknown: Lookup = { ...lookup('0:0', ''), found: false }
 
-describe('needsSecondMint', () => {
+describe('needsSecondBump', () => {
   it.each([
     ['after our lease', ours, lookup('100:5', 'CompleteCommit'), '100:6', false],
     ["after our lease and an abort, which may be a port's", ours, lookup('100:6', 'CompleteAbort'), '100:7', true],

@@ -121,14 +121,14 @@ describe('evaluate', () => {
     let waits = 0
     fc.assert(
       fc.property(scene, ({ state, self, now }) => {
-        const response = evaluate(state, self, now, policy)
-        if (response.decision !== 'wait') return
+        const evaluation = evaluate(state, self, now, policy)
+        if (evaluation.decision !== 'wait') return
         waits++
-        const { until } = response
+        const { until } = evaluation
         if (until === undefined) throw new Error('A known state gave no instant')
         expect(until).toBeGreaterThan(now)
         for (const at of instantsBetween(state, self, now, until)) {
-          deepStrictEqual(evaluate(state, self, at, policy), response)
+          deepStrictEqual(evaluate(state, self, at, policy), evaluation)
         }
         expect(evaluate(state, self, until, policy).decision).toBe('challenge')
       }),
@@ -142,23 +142,23 @@ describe('evaluate', () => {
     fc.assert(
       fc.property(scene, fc.boolean(), fc.nat({ max: 200_000 }), ({ state, self, now }, isRegistered, later) => {
         const who: Self = isRegistered ? self : { ...self, ownRegistration: undefined }
-        const response = evaluate(state, who, now, policy)
+        const evaluation = evaluate(state, who, now, policy)
         const then = evaluate(state, who, now + later, policy)
-        if (response.decision === 'register' || response.decision === 'superseded') {
-          counts[response.decision]++
-          expect(then).toEqual(response)
-        } else if (response.decision === 'challenge' && response.by === 'schedule') {
+        if (evaluation.decision === 'register' || evaluation.decision === 'superseded') {
+          counts[evaluation.decision]++
+          expect(then).toEqual(evaluation)
+        } else if (evaluation.decision === 'challenge' && evaluation.by === 'schedule') {
           counts.challengeAt++
-          expect(then).toEqual(response)
-        } else if (response.decision !== 'wait') {
+          expect(then).toEqual(evaluation)
+        } else if (evaluation.decision !== 'wait') {
           // What a live lease gives ends with it: then there is the slot or the wait for it.
           counts.privilege++
-          const isSame = then.decision === response.decision
+          const isSame = then.decision === evaluation.decision
           expect(isSame || then.decision === 'wait' || (then.decision === 'challenge' && then.by === 'schedule')).toBe(
             true,
           )
         }
-        expect(then.reregister).toBe(response.reregister)
+        expect(then.reregister).toBe(evaluation.reregister)
       }),
       { numRuns: rounds(2_000, 20_000) },
     )
@@ -166,10 +166,12 @@ describe('evaluate', () => {
   })
 
   it('reads no clock: moving every instant by the same time moves the answer by that time', () => {
-    const moved = (response: Evaluation, by: number): Evaluation => {
-      if (response.decision === 'wait' && response.until !== undefined)
-        return { ...response, until: response.until + by }
-      return response.decision === 'challenge' ? { ...response, challengeAt: response.challengeAt + by } : response
+    const moved = (evaluation: Evaluation, by: number): Evaluation => {
+      if (evaluation.decision === 'wait' && evaluation.until !== undefined)
+        return { ...evaluation, until: evaluation.until + by }
+      return evaluation.decision === 'challenge'
+        ? { ...evaluation, challengeAt: evaluation.challengeAt + by }
+        : evaluation
     }
     fc.assert(
       fc.property(scene, fc.integer({ min: -1_000_000, max: 1_000_000 }), ({ records, state, self, now }, by) => {
@@ -343,7 +345,7 @@ describe('the fold', () => {
 
 describe('terms', () => {
   // What the role's own transactions write, with the true term of each lease: some producers are of other ports.
-  const round = fc.record({
+  const pass = fc.record({
     renewals: fc.integer({ min: 0, max: 4 }),
     isOurs: fc.boolean(),
     resigns: fc.boolean(),
@@ -352,7 +354,7 @@ describe('terms', () => {
 
   it('strictly rise over tokens and tombstones, for a reader from the start and for late ones', () => {
     fc.assert(
-      fc.property(fc.array(round, { minLength: 1, maxLength: 8 }), fc.nat(40), (passes, start) => {
+      fc.property(fc.array(pass, { minLength: 1, maxLength: 8 }), fc.nat(40), (passes, start) => {
         const records: { readonly record: ReadRecord; readonly term: number; readonly isOurs: boolean }[] = []
         let offset = 10
         for (const [index, one] of passes.entries()) {

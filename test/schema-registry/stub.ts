@@ -23,7 +23,7 @@ export class StubRegistry {
   /** Answers in place of the registry while it is set. */
   fault: Fault | undefined
   url = ''
-  readonly #schemas: { readonly subject: string; readonly answer: Reply }[] = []
+  readonly #schemas: { readonly subject: string; readonly response: Reply }[] = []
   readonly #server = createServer((request, response) => {
     this.requests.push(request)
     // A kept socket could time out just as it is used again, and a client whose clock stands still never retries.
@@ -45,7 +45,7 @@ export class StubRegistry {
     return new SchemaRegistry({ url: this.url, runtime: new ManualClock(), ...options })
   }
 
-  /** Ids count from 1 in each context. `more` are further fields of the answer. */
+  /** Ids count from 1 in each context. `more` are further fields of the response. */
   register(
     subject: string,
     schema: unknown,
@@ -55,10 +55,10 @@ export class StubRegistry {
   ): void {
     const id = this.#inContextOf(subject).length + 1
     const response = { id, schema: JSON.stringify(schema), schemaType, references, ...more }
-    this.#schemas.push({ subject, answer: response })
+    this.#schemas.push({ subject, response })
   }
 
-  #inContextOf(given: string | null): readonly { readonly answer: Reply }[] {
+  #inContextOf(given: string | null): readonly { readonly response: Reply }[] {
     return this.#schemas.filter(({ subject }) => contextOf(subject) === contextOf(given))
   }
 
@@ -68,14 +68,14 @@ export class StubRegistry {
     const versions = this.#schemas.filter(({ subject }) => subject === name)
     const index = version === 'latest' ? -1 : Number(version) - 1
     const ofSubject =
-      versions.at(index)?.answer.deleted && searchParams.get('deleted') !== 'true' ? undefined : versions.at(index)
+      versions.at(index)?.response.deleted && searchParams.get('deleted') !== 'true' ? undefined : versions.at(index)
     const ofId =
       name === 'guids'
-        ? this.#schemas.find(({ answer: reply }) => reply.guid === id)
+        ? this.#schemas.find(({ response }) => response.guid === id)
         : this.#inContextOf(searchParams.get('subject'))[Number(id) - 1]
     const found = route === 'schemas' ? ofId : ofSubject
-    const format = searchParams.get('format') === 'serialized' && { schema: found?.answer.serialized }
-    const body = found ? { ...found.answer, ...format } : { message: 'Not found' }
+    const format = searchParams.get('format') === 'serialized' && { schema: found?.response.serialized }
+    const body = found ? { ...found.response, ...format } : { message: 'Not found' }
     response.writeHead(found === undefined ? 404 : 200).end(JSON.stringify(body))
   }
 }

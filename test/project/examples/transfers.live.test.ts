@@ -72,7 +72,7 @@ describeWithOwnKafka('a feed of transfers', { nodes: 1, transactionVersion: 2 },
     )
     const killed = credits
       .hit()
-      .then(({ responded: answered }) => answered)
+      .then(({ responded }) => responded)
       .then(() => first.end())
     for (let n = 0; n < 240; n++) await feed(n % 12, command(`payer-${n % 6}`, 'shop', 1), 'done')
     await killed

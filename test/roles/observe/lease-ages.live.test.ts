@@ -66,7 +66,7 @@ async function leaseEnds({ bootstrap, topic, role }: Stage): Promise<ReadonlyMap
 
 /** Asks by each call, with a right clock and with one that is an hour off each way. Returns the distinct states. */
 async function judgedStates(stage: Stage, isDatable = canProbe): Promise<readonly string[]> {
-  const responses: { readonly status: LeadershipStatus; readonly offMs: number }[] = []
+  const samples: { readonly status: LeadershipStatus; readonly offMs: number }[] = []
   let repeats = 0
   for (const offMs of [0, hourMs, -hourMs]) {
     for (const ask of calls) {
@@ -76,11 +76,11 @@ async function judgedStates(stage: Stage, isDatable = canProbe): Promise<readonl
         await delay(250)
         status = await askNewClient(stage, ask, offMs)
       }
-      responses.push({ status, offMs })
+      samples.push({ status, offMs })
     }
   }
   const ends = await leaseEnds(stage)
-  const errors = responses.map(({ status, offMs }) => {
+  const errors = samples.map(({ status, offMs }) => {
     const { state, lease, observedAt } = status
     const leftMs = Number(ends.get(lease?.grantedAt)) - (observedAt - offMs)
     const seen = `${JSON.stringify(status)} with ${leftMs} ms left, and a clock off by ${offMs} ms`
@@ -92,7 +92,7 @@ async function judgedStates(stage: Stage, isDatable = canProbe): Promise<readonl
     if (state === 'held') expect(leftMs, seen).toBeGreaterThan(-1_000)
     return errorMs
   })
-  const states = [...new Set(responses.map(({ status }) => status.state))]
+  const states = [...new Set(samples.map(({ status }) => status.state))]
   tell(`${stage.role}: ${states}, off by at most ${Math.max(...errors).toFixed(0)} ms, asked again ${repeats} times`)
   return states
 }
@@ -164,10 +164,10 @@ describe.each([...kinds(), ...kinds({ nodes: 3 })])('$name', ({ kind }) => {
         const member = await leaderProcess({ ...stage, bootstrap: proxy.bootstrap }, shortLeaseMs, context)
         await delay(agedMs)
         const dropped = proxy.rule({ api: 'EndTxn', times: Number.POSITIVE_INFINITY }, { do: 'drop' })
-        const withoutResponse = member.ask({ do: call, role: stage.role, record }).catch(() => undefined)
+        const pending = member.ask({ do: call, role: stage.role, record }).catch(() => undefined)
         await dropped.hit()
         await member.kill()
-        await withoutResponse
+        await pending
         await expectExpiry(stage)
         await eventually(async () => (await describeRoles(stage.bootstrap, stage.role)).state === 'CompleteAbort')
         expect(await judgedStates(stage)).toEqual(dated('expired'))

@@ -46,7 +46,7 @@ describeOnBothVersions('hand-over by resign', (cluster) => {
     const [role, three] = [freshName('lock'), [clients.newClient(), clients.newClient(), clients.newClient()]]
     for (let round = 0; round < 45; round++) {
       const leadership = await three[round % 3]?.tryAcquire(role)
-      expect(await leadership?.resign(), `turn ${round}`).toBe('resigned')
+      expect(await leadership?.resign(), `round ${round}`).toBe('resigned')
       if (round % 5 === 0) expect((await observer.describe(role)).state).toBe('vacant')
     }
   })

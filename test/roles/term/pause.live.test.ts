@@ -84,14 +84,14 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
     let standby = awake.acquire(role)
     await seenBehind(leading, awake, asleep)
     const codes: string[] = []
-    let pair = await idAndEpochOf(role)
+    let before = await idAndEpochOf(role)
     for (let round = 0; round < times; round++) {
       const slept = leading
       await stopBetweenTransactions(asleep, role)
       leading = await standby
       await awake.call({ do: 'send', role, record: oneRecord(topic, `${round}`) })
       const bumped = await idAndEpochOf(role)
-      expect({ id: bumped.id, epoch: bumped.epoch }).toEqual({ id: pair.id, epoch: pair.epoch + 1 })
+      expect({ id: bumped.id, epoch: bumped.epoch }).toEqual({ id: before.id, epoch: before.epoch + 1 })
       expect(bumped.text).toBe(leading.token)
 
       // The command lies in its input when it wakes.
@@ -114,7 +114,7 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
       standby = asleep.acquire(role)
       await seenBehind(leading, asleep, awake)
       expect(BigInt(leading.term)).toBeGreaterThan(BigInt(slept.term))
-      pair = bumped
+      before = bumped
       ;[asleep, awake] = [awake, asleep]
     }
     tell(`${times} leaders stopped before their first write: ${count(codes)}`)
@@ -143,7 +143,7 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
     await seenBehind(leading, awake, asleep)
     const wokenAt: { readonly member: Member; readonly term: string; readonly at: number }[] = []
     const bumps: number[] = []
-    let pair = await idAndEpochOf(role)
+    let before = await idAndEpochOf(role)
     for (let round = 0; round < times; round++) {
       const slept = leading
       for (let seen = 0; seen < 10; seen++) await asleep.child.next('wrote')
@@ -152,7 +152,7 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
       for (let seen = 0; seen < 10; seen++) await awake.child.next('wrote')
       const bumped = await idAndEpochOf(role)
       expect(bumped.text).toBe(leading.token)
-      bumps.push(bumped.id === pair.id ? bumped.epoch - pair.epoch : Number.NaN)
+      bumps.push(bumped.id === before.id ? bumped.epoch - before.epoch : Number.NaN)
 
       wokenAt.push({ member: asleep, term: slept.term, at: monotonicNow() })
       asleep.child.continue()
@@ -160,7 +160,7 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
       expect(lostBySleeping).toContain(codeOf(over))
       expect(over).toMatchObject({ token: slept.token, term: slept.term, remainingMs: 0 })
       await seenBehind(leading, asleep, awake)
-      pair = bumped
+      before = bumped
       ;[asleep, awake] = [awake, asleep]
     }
     for (const { member } of leads) await member.call({ do: 'abort', role, reason: 'enough' })

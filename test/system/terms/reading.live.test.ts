@@ -25,7 +25,7 @@ import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
 
 /** Ten times the aim of two seconds. */
-const longestResponseMs = 20_000
+const longestCallMs = 20_000
 const compacting = {
   'segment.ms': '50',
   'min.cleanable.dirty.ratio': '0.01',
@@ -226,7 +226,7 @@ describe.each(kinds())('a partition on $name', ({ name: kindName, kind }) => {
           expect(status.lease && status.lease.deadline - status.lease.grantedAt).toBe(1_000n)
           expect(['held', 'unproven', 'expired']).toContain(status.state)
         }
-        expect(describedMs).toBeLessThan(longestResponseMs)
+        expect(describedMs).toBeLessThan(longestCallMs)
 
         const contendsAt = performance.now()
         const leadership = await successor.acquire(role)
@@ -234,7 +234,7 @@ describe.each(kinds())('a partition on $name', ({ name: kindName, kind }) => {
         tell(
           `${kindName}, ${scene.name}: described in ${describedMs.toFixed(0)} ms, acquired in ${acquiredMs.toFixed(0)} ms`,
         )
-        expect(acquiredMs).toBeLessThan(longestResponseMs)
+        expect(acquiredMs).toBeLessThan(longestCallMs)
         if (truth !== 'vacant') expect(leadership.term).toBeGreaterThan(truth.term)
         const after = await observer.describe(role)
         expect(after).toMatchObject({ holder: 'successor', term: leadership.term, authority: 'current' })

@@ -73,9 +73,9 @@ describeWithOwnKafka('a lease of 2 s on three brokers', { nodes: 3, transactionV
       else owner?.child.send({ command: 'dieWriting', entities })
       await owner?.child.ended
       const diedAt = Date.now()
-      const response = await successor?.child.ask({ command: 'call', entities })
-      expect(response?.value).toEqual(entities.map(() => round + 2))
-      times[round % 2 === 0 ? 'idle' : 'in a transaction']?.push(Number(response?.at) - diedAt)
+      const result = await successor?.child.ask({ command: 'call', entities })
+      expect(result?.value).toEqual(entities.map(() => round + 2))
+      times[round % 2 === 0 ? 'idle' : 'in a transaction']?.push(Number(result?.at) - diedAt)
       await expect.poll(() => Math.min(...lastRead.values()), { timeout: 60_000 }).toBeGreaterThan(diedAt)
       times['committed readers']?.push(Math.max(...lastRead.values()) - diedAt)
       await group.add()
@@ -95,10 +95,10 @@ describeWithOwnKafka('a lease of 2 s on three brokers', { nodes: 3, transactionV
       Array.from({ length: 100 }, (_, index) => `${memberId}-${index}`)
     const entities = short.pods.flatMap(entitiesOf)
     const terms = async (of: (pod: Pod) => string[]): Promise<ReadonlySet<unknown>> => {
-      const responses = await Promise.all(
+      const results = await Promise.all(
         short.pods.map((pod) => pod.child.ask({ command: 'callOwn', entities: of(pod) })),
       )
-      return new Set(responses.flatMap(({ value }) => value))
+      return new Set(results.flatMap(({ value }) => value))
     }
     let before = await terms(entitiesOf)
     let moves = 0

@@ -111,14 +111,14 @@ describe.each(kinds())('$name', ({ name: kindName, kind }) => {
           const setting = scene.setting === 'topic id' ? expect.stringMatching(/^(topic id|existence)$/) : scene.setting
           const told = { code: 'TOPIC', topic, setting }
           for (;;) {
-            const response = await observer.describe(role).catch((reason: unknown) => reason)
-            if (isCoordinationError(response)) {
-              if (response.code === 'TOPIC') {
-                expect(response).toMatchObject(told)
+            const outcome = await observer.describe(role).catch((reason: unknown) => reason)
+            if (isCoordinationError(outcome)) {
+              if (outcome.code === 'TOPIC') {
+                expect(outcome).toMatchObject(told)
                 break
               }
-              expect(response.code).toBe('TRANSPORT')
-            } else states.add((response as { state: string }).state)
+              expect(outcome.code).toBe('TRANSPORT')
+            } else states.add((outcome as { state: string }).state)
             await delay(50)
           }
           const noticedMs = performance.now() - changedAt
@@ -196,9 +196,9 @@ describeWithBrokers('a coordination topic whose log was cut back', () => {
 
       expect(await ended).toMatchObject({ code: 'TOPIC', topic, setting: 'end' })
       for (;;) {
-        const response = await observer.describe(role).catch((reason: unknown) => reason)
-        if (isCoordinationError(response, 'TOPIC')) break
-        if (!isCoordinationError(response, 'TRANSPORT')) expect(response).not.toMatchObject({ state: 'vacant' })
+        const outcome = await observer.describe(role).catch((reason: unknown) => reason)
+        if (isCoordinationError(outcome, 'TOPIC')) break
+        if (!isCoordinationError(outcome, 'TRANSPORT')) expect(outcome).not.toMatchObject({ state: 'vacant' })
         await delay(50)
       }
       await untouched.renew()

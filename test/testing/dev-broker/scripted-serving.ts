@@ -78,5 +78,5 @@ export class ScriptedServing implements ServingCluster {
 
 /** The outcome of an answer. The script's author vouches that it is one of the API's. */
 export function respond(response: object): ServedOutcome {
-  return { kind: 'response', response: response as Extract<ServedOutcome, { kind: 'answer' }>['response'] }
+  return { kind: 'response', response: response as Extract<ServedOutcome, { kind: 'response' }>['response'] }
 }

@@ -927,14 +927,14 @@ describe('a change to the topic being read', () => {
   })
 
   test.each([
-    { what: 'an end offset that went back', answer: fetched(0, [], 1), log: [batch(0n, 2)], end: 2 },
+    { what: 'an end offset that went back', response: fetched(0, [], 1), log: [batch(0n, 2)], end: 2 },
     {
       what: 'a diverging epoch, even where the log has grown again',
-      answer: { ...fetched(0, []), divergingEpoch: { epoch: 3, endOffset: 1n } },
+      response: { ...fetched(0, []), divergingEpoch: { epoch: 3, endOffset: 1n } },
       log: [batch(0n, 9)],
       end: 1,
     },
-  ])('is detected by $what', async ({ answer: response, log: shorter, end }) => {
+  ])('is detected by $what', async ({ response, log: shorter, end }) => {
     const cluster = await tailing()
     const { broker, connection, tailer, runtime, logs } = cluster
     connection.next('Fetch', () => {

@@ -47,8 +47,8 @@ async function call(entity: string): Promise<number> {
   for (;;) {
     try {
       await using owned = await fleet.open(entity)
-      return await owned.update((state, round) => {
-        round.send({ topic, messages: [{ key: entity, value: String(owned.term) }] })
+      return await owned.update((state, turn) => {
+        turn.send({ topic, messages: [{ key: entity, value: String(owned.term) }] })
         return ++state.calls
       })
     } catch (error) {
