@@ -35,18 +35,18 @@ describeOnClusters('mandate run that is killed', (cluster) => {
     await child.kill('SIGTERM')
     const own = ['--unhandled-rejections=strict', program, 'run', role, '-b', cluster().bootstrap.join(',')]
     const words = ['setpriv', '--pdeathsig', 'KILL', process.execPath, worker]
-    const deadline = spawn(process.execPath, [...own, '--', ...words], {
+    const supervisor = spawn(process.execPath, [...own, '--', ...words], {
       stdio: ['ignore', 'pipe', 'inherit'],
       env: bareEnvironment(),
     })
     const pid = await new Promise<number>((resolve, reject) => {
-      deadline.once('error', reject)
-      deadline.stdout.setEncoding('utf8').once('data', (text: string) => {
+      supervisor.once('error', reject)
+      supervisor.stdout.setEncoding('utf8').once('data', (text: string) => {
         resolve(JSON.parse(text.split('\n')[0] ?? '').pid)
       })
     })
-    const gone = new Promise((resolve) => deadline.stdout.once('close', resolve))
-    deadline.kill('SIGKILL')
+    const gone = new Promise((resolve) => supervisor.stdout.once('close', resolve))
+    supervisor.kill('SIGKILL')
     // The pipe closes a moment before the process is gone.
     await gone
     await expect.poll(() => isAlive(pid), { timeout: 120_000 }).toBe(false)

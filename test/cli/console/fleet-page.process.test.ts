@@ -70,12 +70,12 @@ describeWithChromium('the page of a fleet', () => {
     ['light', {}],
     ['dark', { scheme: 'dark' }],
     ['phone', { width: 375, height: 800, isPhone: true }],
-  ])('fits the window and satisfies axe-core: %s', async (lookup, view) => {
+  ])('fits the window and satisfies axe-core: %s', async (appearance, view) => {
     const page = await open('?fleet=tenants', view)
     await page.evaluate(readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'))
     const check = async (part: string, rows: number): Promise<void> => {
       await page.until(`${names}.length === ${rows}`)
-      if (process.env.SCREENSHOTS) await page.screenshot(`${process.env.SCREENSHOTS}/${part}-${lookup}.png`)
+      if (process.env.SCREENSHOTS) await page.screenshot(`${process.env.SCREENSHOTS}/${part}-${appearance}.png`)
       expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(view.width ?? 1280)
       const audit =
         "axe.run({ exclude: 'tbody tr:nth-child(n+5)' }).then(({ violations }) => violations.map(({ id }) => id))"

@@ -336,8 +336,8 @@ export class World {
   )
 }
 
-/** The cluster, with `look` called before and after each request. */
-function observing(cluster: () => MemoryCluster, lookup: () => void): ServingCluster {
+/** The cluster, with `observe` called before and after each request. */
+function observing(cluster: () => MemoryCluster, observe: () => void): ServingCluster {
   return {
     get nodes() {
       return cluster().nodes
@@ -349,9 +349,9 @@ function observing(cluster: () => MemoryCluster, lookup: () => void): ServingClu
       request: ServedRequest<A>,
       context: { readonly version: number; readonly clientId: string | null },
     ): Promise<ServedOutcome<A>> => {
-      lookup()
+      observe()
       const outcome = await cluster().serve(nodeId, request, context)
-      lookup()
+      observe()
       return outcome
     },
   }

@@ -218,19 +218,19 @@ describe('consumers of a group', () => {
     return {
       told: ({ name, partitions }: Assigned): void => {
         last.set(name, partitions)
-        for (const lookup of waits) lookup()
+        for (const check of waits) check()
       },
       until: (names: readonly string[], partitionCount: number): Promise<void> =>
         new Promise((resolve) => {
-          const lookup = (): void => {
+          const check = (): void => {
             const held = names.flatMap((name) => last.get(name) ?? []).toSorted()
             const isShared = names.every((name) => (last.get(name) ?? []).length > 0)
             if (!isShared || held.join() !== Array.from({ length: partitionCount }, (_, id) => id).join()) return
-            waits.delete(lookup)
+            waits.delete(check)
             resolve()
           }
-          waits.add(lookup)
-          lookup()
+          waits.add(check)
+          check()
         }),
     }
   }

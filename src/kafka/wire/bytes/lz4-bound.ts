@@ -9,7 +9,7 @@ const skippableMagic = 0x184d2a50
 
 /** The most bytes that the frames can decompress to. Throws `MalformedError`. */
 export function lz4Bound(bytes: Buffer): number {
-  let deadline = 0
+  let maxBytes = 0
   for (const reader of frames(bytes)) {
     const flags = littleEndian(reader, 1)
     const largestBlock = 256 * 4 ** ((littleEndian(reader, 1) >> 4) & 7)
@@ -17,12 +17,12 @@ export function lz4Bound(bytes: Buffer): number {
     for (let header = littleEndian(reader, 4); header !== 0; header = littleEndian(reader, 4)) {
       const size = header & 0x7fffffff
       const isStored = size !== header
-      deadline += isStored ? size : Math.min(largestBlock, size * lz4BestRatio)
+      maxBytes += isStored ? size : Math.min(largestBlock, size * lz4BestRatio)
       reader.skip(size + (flags & lz4Flag.blockChecksum ? 4 : 0))
     }
     if (flags & lz4Flag.checksum) reader.skip(4)
   }
-  return deadline
+  return maxBytes
 }
 
 /** Yields a reader behind the magic number of each frame. The caller reads the frame to its end. */
