@@ -23,8 +23,9 @@ export class Unanswered extends OperatingFailure {
   override readonly name = 'Unanswered'
   /**
    * An attempt was written and got no response: a late copy of it may still arrive (I9, unknown outcome).
+   * The name stays, because programs see this error as the `cause` of a `TRANSPORT`.
    */
-  readonly responseLost: boolean
+  readonly answerLost: boolean
   /** Whether any sending of the request may have been applied. */
   readonly mayBeApplied: boolean
   /** The last error code that Kafka returned, if any. */
@@ -36,7 +37,7 @@ export class Unanswered extends OperatingFailure {
     cause: unknown,
   ) {
     super(message, cause === undefined ? undefined : { cause })
-    this.responseLost = sendings.responseLost
+    this.answerLost = sendings.responseLost
     this.mayBeApplied = sendings.mayBeApplied
     this.lastErrorCode = sendings.lastErrorCode
   }

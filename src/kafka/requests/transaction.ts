@@ -394,7 +394,7 @@ export class Transaction {
       }
       if (committed.disposition !== 'ok') throw refusalError('TxnOffsetCommit', committed.errorCode, attempted)
     } catch (error) {
-      if (error instanceof Unanswered && error.responseLost) {
+      if (error instanceof Unanswered && error.answerLost) {
         if (this.#groups.has(groupId)) this.#taintByWrite(`TxnOffsetCommit for group '${groupId}' was never answered`)
         else this.#epoch.additionLost = true
       }
@@ -468,7 +468,7 @@ export class Transaction {
       throw refusalError('EndTxn', responded.errorCode, attempted)
     } catch (error) {
       if (error instanceof Unanswered) {
-        if (error.responseLost) this.#taint(`EndTxn(${word}) was never answered`)
+        if (error.answerLost) this.#taint(`EndTxn(${word}) was never answered`)
         if (committed && error.mayBeApplied) {
           throw new TransactionFailure(
             { kind: 'commit-unknown' },
@@ -557,7 +557,7 @@ export class Transaction {
       if (responded.responseLost) this.#epoch.additionLost = true
       return responded
     } catch (error) {
-      if (error instanceof Unanswered && error.responseLost) this.#epoch.additionLost = true
+      if (error instanceof Unanswered && error.answerLost) this.#epoch.additionLost = true
       // A request that never reached the coordinator has opened no transaction there.
       if (error instanceof Unanswered && !error.mayBeApplied) this.#begun = wasBegun
       throw asFailure(error)

@@ -70,7 +70,7 @@ describe('finding a coordinator', () => {
     const asked = ask(cluster, { expiresAt: cluster.runtime.monotonicNow() + 3_000 })
     await cluster.runtime.advance(3_000)
     expect(asked.now().error).toBeInstanceOf(Unanswered)
-    expect(asked.now().error).toMatchObject({ mayBeApplied: false, responseLost: false })
+    expect(asked.now().error).toMatchObject({ mayBeApplied: false, answerLost: false })
     expect(cluster.runtime.pendingTimers).toBe(0)
   })
 })
@@ -111,7 +111,7 @@ describe('a request to a coordinator', () => {
     const deadline = cluster.runtime.monotonicNow() + 2_500
     const asked = ask(cluster, { expiresAt: deadline })
     await cluster.runtime.advance(3_000)
-    expect(asked.now().error).toMatchObject({ responseLost: true, mayBeApplied: true })
+    expect(asked.now().error).toMatchObject({ answerLost: true, mayBeApplied: true })
     const waits = cluster.connection.of('EndTxn').map(({ at, options }) => options.expiresAt - at)
     expect(Math.max(...waits)).toBe(requestTimeoutMs)
     expect(Math.max(...cluster.connection.of('EndTxn').map(({ options }) => options.expiresAt))).toBe(deadline)
