@@ -241,9 +241,9 @@ export class Group {
     const attempted = { operation: 'Read', resource: `group '${this.id}'` }
     const key = { keyType: 'group', key: this.id } as const
     const deadline = this.#cluster.deadline(1)
-    const response = await this.#cluster.coordinators.ask<A>(key, 'work', request, ownCode, attempted, deadline)
-    if (response.disposition !== 'absent') checkResponse(request.api, response.errorCode, attempted)
-    return response.response
+    const responded = await this.#cluster.coordinators.ask<A>(key, 'work', request, ownCode, attempted, deadline)
+    if (responded.disposition !== 'absent') checkResponse(request.api, responded.errorCode, attempted)
+    return responded.response
   }
 }
 

@@ -51,12 +51,12 @@ async function askEach<T>(
   for (const { topic, partitionsNamed } of sends) {
     if (partitionsNamed > (named.get(topic) ?? -1)) named.set(topic, partitionsNamed)
   }
-  const responses = await Promise.allSettled([...named].map(([topic, atLeast]) => ask(topic, atLeast)))
-  const byTopic = new Map([...named.keys()].map((topic, index) => [topic, responses[index]]))
+  const results = await Promise.allSettled([...named].map(([topic, atLeast]) => ask(topic, atLeast)))
+  const byTopic = new Map([...named.keys()].map((topic, index) => [topic, results[index]]))
   return (topic) => {
-    const response = byTopic.get(topic)
-    if (response?.status !== 'fulfilled') throw response?.reason
-    return response.value
+    const result = byTopic.get(topic)
+    if (result?.status !== 'fulfilled') throw result?.reason
+    return result.value
   }
 }
 

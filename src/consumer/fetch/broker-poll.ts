@@ -29,7 +29,7 @@ type OnPartitionResponse = (partition: CommittedPartition, isIdle: boolean) => v
 interface Polled {
   readonly buffer: FetchBuffer
   readonly leaderEpoch: number
-  readonly responded: OnPartitionResponse
+  readonly onResponse: OnPartitionResponse
   readonly refusal: Deferred<CommittedPartition>
   /**
    * Monotonic ms up to which the topic is known to be the one that the buffer reads. A Fetch names topics by name, so
@@ -81,12 +81,12 @@ export class BrokerPoll {
    *
    * @throws the abort reason of `buffer.source.signal`; the error of a failed request.
    */
-  async fill(buffer: FetchBuffer, leaderEpoch: number, responded: OnPartitionResponse): Promise<CommittedPartition> {
+  async fill(buffer: FetchBuffer, leaderEpoch: number, onResponse: OnPartitionResponse): Promise<CommittedPartition> {
     const { metadata, runtime } = this.#cluster
     const seenAt = metadata.latestLookup(buffer.source.topic)?.askedAt ?? Number.NEGATIVE_INFINITY
     const refusal = deferred<CommittedPartition>()
     const unknown = { isAfterBreak: true, isDeclined: false, idleAt: undefined }
-    const polled = { buffer, leaderEpoch, responded, seenAt, refusal, ...unknown }
+    const polled = { buffer, leaderEpoch, onResponse, seenAt, refusal, ...unknown }
     this.#polled.add(polled)
     this.#changedAt = runtime.monotonicNow()
     buffer.onRoom = () => this.#wake(false)
@@ -240,7 +240,7 @@ export class BrokerPoll {
       return
     }
     buffer.add(response)
-    polled.responded(response, isIdle)
+    polled.onResponse(response, isIdle)
     if (response.batches.length > 0) this.#moveToEnd(polled)
     if (buffer.isFull) this.#changedAt = this.#cluster.runtime.monotonicNow()
   }

@@ -13,7 +13,7 @@ import { type Deadline, isPast } from './deadline.js'
 import { type TransactionLookup, transactionLookup } from './epoch-bump.js'
 import { dispositionOf } from './error-table.js'
 import { isOperatingFailure, throwIfPermanent, unauthorizedError } from './failures.js'
-import { retryWithoutResponse } from './retry.js'
+import { retryPendingIds } from './retry.js'
 import { maxItemsAtOnce, SharedRequests } from './shared-requests.js'
 import { settleUnknownIds } from './unknown-ids.js'
 
@@ -71,20 +71,20 @@ export async function describeTransactions(
   deadline: Deadline,
   { retries = false }: { readonly retries?: boolean } = {},
 ): Promise<ReadonlyMap<string, ObservedLookup>> {
-  const responses = new Map<string, ObservedLookup>()
+  const lookups = new Map<string, ObservedLookup>()
   const lookUp = async (some: readonly string[]): Promise<readonly string[]> => {
     const { groups, refused } = await cluster.coordinators.findAll(some, deadline)
-    for (const [id, error] of refused) responses.set(id, error)
-    await Promise.all(groups.map(({ node, ids }) => describeAt(cluster, node, ids, deadline, responses)))
-    return some.filter((id) => !responses.has(id))
+    for (const [id, error] of refused) lookups.set(id, error)
+    await Promise.all(groups.map(({ node, ids }) => describeAt(cluster, node, ids, deadline, lookups)))
+    return some.filter((id) => !lookups.has(id))
   }
   for (let from = 0; from < roles.length; from += maxItemsAtOnce) {
     deadline.signal?.throwIfAborted()
     if (from > 0 && isPast(cluster.runtime, deadline)) break
     const some = roles.slice(from, from + maxItemsAtOnce)
-    await (retries ? retryWithoutResponse(cluster, some, deadline, lookUp) : lookUp(some))
+    await (retries ? retryPendingIds(cluster, some, deadline, lookUp) : lookUp(some))
   }
-  return responses
+  return lookups
 }
 
 async function describeAt(
@@ -92,7 +92,7 @@ async function describeAt(
   node: Node,
   ids: readonly string[],
   deadline: Deadline,
-  responses: Map<string, ObservedLookup>,
+  lookups: Map<string, ObservedLookup>,
 ): Promise<ReadonlyMap<string, ObservedLookup>> {
   const attempted = { operation: 'Describe', resource: `transactional ids such as '${ids[0]}'` }
   const forget = (id: string): void => {
@@ -110,10 +110,10 @@ async function describeAt(
       const { errorCode, transactionalId } = description
       const disposition = dispositionOf('DescribeTransactions', errorCode)
       if (disposition === 'ok' || disposition === 'absent') {
-        responses.set(transactionalId, transactionLookup(description, disposition === 'ok', sentAt, respondedAt))
+        lookups.set(transactionalId, transactionLookup(description, disposition === 'ok', sentAt, respondedAt))
       } else if (disposition === 'permanent') {
         const described = { operation: 'Describe', resource: `transactional id '${transactionalId}'` }
-        responses.set(transactionalId, unauthorizedError('DescribeTransactions', errorCode, described))
+        lookups.set(transactionalId, unauthorizedError('DescribeTransactions', errorCode, described))
       } else forget(transactionalId)
     }
   } catch (error) {
@@ -121,5 +121,5 @@ async function describeAt(
     for (const id of ids) forget(id)
     throwIfPermanent(error, attempted)
   }
-  return responses
+  return lookups
 }

@@ -250,7 +250,7 @@ export class BumpLock {
   async bump(transactionTimeoutMs: number, expiresAt: number, expected?: ProducerIdAndEpoch): Promise<BumpOutcome> {
     const attempted = { operation: 'Write', resource: `transactional id '${this.#role}'` }
     try {
-      const reply = this.#cluster.connection.request(
+      const inFlight = this.#cluster.connection.request(
         this.#node,
         'mint',
         {
@@ -263,7 +263,7 @@ export class BumpLock {
         { expiresAt, onlyIfIdle: true },
       )
       this.#queue.waiting[0]?.prepare()
-      const response = await reply
+      const response = await inFlight
       const disposition = dispositionOf('InitProducerId', response.errorCode)
       if (disposition === 'ok') return { kind: 'bumped', idAndEpoch: idAndEpochOf(response) }
       if (disposition === 'retry-now') return { kind: 'repeat-lookup' }

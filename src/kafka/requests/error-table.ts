@@ -309,24 +309,24 @@ export function isTopicForbidden(code: number): boolean {
 
 /** The error a caller sees for a response that refuses a request. */
 export function refusalError(api: ApiName, code: number, attempted: Attempted): CoordinationError {
-  const response = `${api} answered ${kafkaErrorName(code)}`
+  const reason = `${api} answered ${kafkaErrorName(code)}`
   if (authorizationCodes.has(code)) {
-    const message = `${attempted.operation} on ${attempted.resource} is not allowed: ${response}; grant that permission (ACL) to this client's principal`
+    const message = `${attempted.operation} on ${attempted.resource} is not allowed: ${reason}; grant that permission (ACL) to this client's principal`
     return coordinationError('UNAUTHORIZED', message, { ...attempted, kafkaCode: code })
   }
   if (code === 35) {
-    const message = `The broker does not support what ${attempted.resource} needs: ${response}; upgrade the broker`
+    const message = `The broker does not support what ${attempted.resource} needs: ${reason}; upgrade the broker`
     return coordinationError('UNSUPPORTED', message, { wanted: `${api} for ${attempted.resource}` })
   }
   if (code === 50) {
-    const message = `transactionTimeoutMs of ${attempted.resource} is above the broker's transaction.max.timeout.ms: ${response}; lower transactionTimeoutMs or leaseMs`
+    const message = `transactionTimeoutMs of ${attempted.resource} is above the broker's transaction.max.timeout.ms: ${reason}; lower transactionTimeoutMs or leaseMs`
     return coordinationError('CONFIG', message, { option: 'transactionTimeoutMs' })
   }
   const retriable = coordinatorCodes.has(code)
   const advice = retriable
     ? 'the coordinator is starting or has moved, so try again'
     : "check the broker's log and settings for why it refuses that, because a retry is unlikely to help"
-  const message = `${attempted.operation} on ${attempted.resource} failed: ${response}; ${advice}`
+  const message = `${attempted.operation} on ${attempted.resource} failed: ${reason}; ${advice}`
   return coordinationError('TRANSPORT', message, { retriable, kafkaCode: code })
 }
 

@@ -21,7 +21,7 @@ export function landmarkOf({ lastOffset, producerId, maxTimestamp }: Landmark): 
   return { lastOffset, producerId, maxTimestamp }
 }
 
-interface Reply {
+interface PartitionResponse {
   readonly ignoresLastFetchedEpoch?: true
   readonly batches: readonly Pick<FetchedBatch, 'partitionLeaderEpoch'>[]
 }
@@ -30,7 +30,7 @@ interface Reply {
  * Whether the first batches after a break in the reading may be of another log although no response has said so.
  * A topic id rules out a new topic, and Fetch 12 reports a cut. Below that version only a newer epoch can hide a cut.
  */
-export function needsLandmark(topicId: string | undefined, lastEpoch: number, response: Reply): boolean {
+export function needsLandmark(topicId: string | undefined, lastEpoch: number, response: PartitionResponse): boolean {
   if (topicId === undefined) return true
   const isNewerEpoch = lastEpoch >= 0 && (response.batches[0]?.partitionLeaderEpoch ?? -1) > lastEpoch
   return isNewerEpoch && response.ignoresLastFetchedEpoch === true

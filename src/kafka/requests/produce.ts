@@ -109,7 +109,7 @@ export async function produceUntilResponse(
       group.pending.push(entry)
       byLeader.set(leader.node.id, group)
     }
-    const responded = Promise.all(
+    const inFlight = Promise.all(
       [...byLeader.values()].map(({ leader, pending: group }) =>
         (cluster.requestLimits.of(leader.node) === undefined ? produceOnce : produceWithinLimit)(
           cluster,
@@ -122,7 +122,7 @@ export async function produceUntilResponse(
       ),
     )
     meanwhile?.()
-    await responded
+    await inFlight
     pending = pending.filter(({ index }) => !outcomes.has(index))
     if (pending.length === 0 || deadline.signal?.aborted === true) break
     for (const { target } of pending) metadata.forget(target.topic, target.partition)
@@ -261,35 +261,40 @@ async function produceOnce(
     )
     for (const entry of group) {
       const { topic, partition } = entry.target
-      const reply = response.topics
+      const partitionResponse = response.topics
         .find((candidate) => candidate.topic === topic)
         ?.partitions.find((candidate) => candidate.partition === partition)
       entry.written = true
-      if (reply === undefined) {
+      if (partitionResponse === undefined) {
         entry.responseLost = true
         entry.problem = { message: 'the response does not include the partition', cause: undefined }
         continue
       }
       const resource = `${topic}-${partition}`
       // The message of a record has the details, such as which times the broker takes.
-      const reasons = [reply.errorMessage, reply.recordErrors[0]?.message].filter((reason) => reason != null)
-      const described = [`Produce to ${resource} answered ${kafkaErrorName(reply.errorCode)}`, ...reasons].join(': ')
-      switch (dispositionOf('Produce', reply.errorCode)) {
+      const reasons = [partitionResponse.errorMessage, partitionResponse.recordErrors[0]?.message].filter(
+        (reason) => reason != null,
+      )
+      const described = [
+        `Produce to ${resource} answered ${kafkaErrorName(partitionResponse.errorCode)}`,
+        ...reasons,
+      ].join(': ')
+      switch (dispositionOf('Produce', partitionResponse.errorCode)) {
         case 'ok':
-          outcomes.set(entry.index, { kind: 'appended', baseOffset: reply.baseOffset })
+          outcomes.set(entry.index, { kind: 'appended', baseOffset: partitionResponse.baseOffset })
           break
         case 'fenced':
           outcomes.set(entry.index, { kind: 'fenced' })
           break
         case 'check-fence':
-          outcomes.set(entry.index, { kind: 'check-fence', errorCode: reply.errorCode })
+          outcomes.set(entry.index, { kind: 'check-fence', errorCode: partitionResponse.errorCode })
           break
         case 'refuse':
           outcomes.set(entry.index, {
             kind: 'refused',
-            errorCode: reply.errorCode,
-            message: refusalText(described, reply.errorCode, entry.target.batch),
-            recordIndexes: reply.recordErrors.map(({ batchIndex }) => batchIndex),
+            errorCode: partitionResponse.errorCode,
+            message: refusalText(described, partitionResponse.errorCode, entry.target.batch),
+            recordIndexes: partitionResponse.recordErrors.map(({ batchIndex }) => batchIndex),
             responseLost: entry.responseLost,
           })
           break
@@ -304,8 +309,11 @@ async function produceOnce(
         case 'permanent':
           outcomes.set(entry.index, {
             kind: 'permanent',
-            error: refusalError('Produce', reply.errorCode, { operation: 'Write', resource: `topic '${topic}'` }),
-            isOutOfSequence: isOutOfSequence(reply.errorCode) && !entry.responseLost,
+            error: refusalError('Produce', partitionResponse.errorCode, {
+              operation: 'Write',
+              resource: `topic '${topic}'`,
+            }),
+            isOutOfSequence: isOutOfSequence(partitionResponse.errorCode) && !entry.responseLost,
           })
           break
       }

@@ -13,28 +13,28 @@ const maxInFlight = 2
 export const maxItemsAtOnce = 500
 
 /** Sends one request for the items. A shared request has no deadline of a caller, so it must limit its own time. */
-type Send<Item, Reply> = (items: readonly Item[], deadline: Deadline) => Promise<Reply>
+type Send<Item, Result> = (items: readonly Item[], deadline: Deadline) => Promise<Result>
 
-export class SharedRequests<Reply, Item = void> {
+export class SharedRequests<Result, Item = void> {
   readonly #runtime: Runtime
-  readonly #send: Send<Item, Reply>
-  readonly #waiting = new Map<Waiting<Reply>, Item>()
+  readonly #send: Send<Item, Result>
+  readonly #waiting = new Map<Waiting<Result>, Item>()
   #inFlight = 0
 
-  constructor(runtime: Runtime, send: Send<Item, Reply>) {
+  constructor(runtime: Runtime, send: Send<Item, Result>) {
     this.#runtime = runtime
     this.#send = send
   }
 
   /** Sends in this tick if few requests are in flight. @throws what the request threw; else as `withinTime`. */
-  async ask(deadline: Deadline, item: Item): Promise<Reply> {
+  async ask(deadline: Deadline, item: Item): Promise<Result> {
     if (this.#inFlight < maxInFlight) return await this.#run([item], deadline)
-    const wait = waitWithin<Reply>(this.#runtime, deadline, () => new OperatingFailure('the request timed out'))
+    const wait = waitWithin<Result>(this.#runtime, deadline, () => new OperatingFailure('the request timed out'))
     this.#waiting.set(wait, item)
     return await wait.ended.finally(() => this.#waiting.delete(wait))
   }
 
-  async #run(items: readonly Item[], deadline: Deadline): Promise<Reply> {
+  async #run(items: readonly Item[], deadline: Deadline): Promise<Result> {
     this.#inFlight += 1
     try {
       return await this.#send(items, deadline)
@@ -45,7 +45,7 @@ export class SharedRequests<Reply, Item = void> {
   }
 
   #sendNext(): void {
-    const waits: Waiting<Reply>[] = []
+    const waits: Waiting<Result>[] = []
     const items = new Set<Item>()
     for (const [wait, item] of this.#waiting) {
       if (items.size === maxItemsAtOnce) break

@@ -23,7 +23,7 @@ import { type FoundCoordinators, transactionKey } from './coordinator.js'
 import { type Deadline, isPast, pause, requestDeadline, withinTime } from './deadline.js'
 import { type Attempted, dispositionOf, kafkaErrorName, ownCode, refusalError } from './error-table.js'
 import { isOperatingFailure } from './failures.js'
-import { backoffMs, retryWithoutResponse } from './retry.js'
+import { backoffMs, retryPendingIds } from './retry.js'
 import { maxItemsAtOnce } from './shared-requests.js'
 import { settleUnknownIds } from './unknown-ids.js'
 import { servesUpTo } from './versions.js'
@@ -171,16 +171,16 @@ export class Survey {
     ids: readonly string[],
     deadline: Deadline,
   ): Promise<ReadonlyMap<string, Asked<TransactionDescription>>> {
-    const responses = new Map<string, Asked<TransactionDescription>>()
+    const outcomes = new Map<string, Asked<TransactionDescription>>()
     for (let from = 0; from < ids.length; from += maxItemsAtOnce) {
-      await retryWithoutResponse(this.#cluster, ids.slice(from, from + maxItemsAtOnce), deadline, async (some) => {
+      await retryPendingIds(this.#cluster, ids.slice(from, from + maxItemsAtOnce), deadline, async (some) => {
         const { groups, failureOf } = await this.#coordinatorsOf(some, deadline)
-        for (const id of some) responses.set(id, failureOf(id))
-        await Promise.all(groups.map(({ node, ids: those }) => this.#describe(node, those, deadline, responses)))
-        return some.filter((id) => responses.get(id)?.kind === 'no-response')
+        for (const id of some) outcomes.set(id, failureOf(id))
+        await Promise.all(groups.map(({ node, ids: those }) => this.#describe(node, those, deadline, outcomes)))
+        return some.filter((id) => outcomes.get(id)?.kind === 'no-response')
       })
     }
-    return responses
+    return outcomes
   }
 
   /**
@@ -223,7 +223,7 @@ export class Survey {
     node: Node,
     ids: readonly string[],
     deadline: Deadline,
-    responses: Map<string, Asked<TransactionDescription>>,
+    outcomes: Map<string, Asked<TransactionDescription>>,
   ): Promise<void> {
     const attempted = { operation: 'Describe', resource: `transactional ids such as '${ids[0]}'` }
     const request = { api: 'DescribeTransactions', transactionalIds: ids } as const
@@ -231,7 +231,7 @@ export class Survey {
     if (asked.kind !== 'responded') {
       for (const id of ids) {
         this.#cluster.coordinators.forget(transactionKey(id))
-        responses.set(id, asked)
+        outcomes.set(id, asked)
       }
       return
     }
@@ -244,7 +244,7 @@ export class Survey {
       const resource = `transactional id '${transactionalId}'`
       const outcome = outcomeOfCode('DescribeTransactions', errorCode, { operation: 'Describe', resource })
       if (outcome?.kind === 'no-response') this.#cluster.coordinators.forget(transactionKey(transactionalId))
-      responses.set(transactionalId, outcome ?? { kind: 'responded', value: description })
+      outcomes.set(transactionalId, outcome ?? { kind: 'responded', value: description })
     }
   }
 

@@ -8,7 +8,7 @@ import type { FetchedBatch } from '../../kafka/requests/record-types.js'
 
 const largestBytes = 4 * 1024 * 1024
 /** How long a large response may take. It must stay far below the request timeout on a slow link. */
-const responseMs = 200
+const targetResponseMs = 200
 
 export interface LastFetch {
   readonly askedBytes: number
@@ -23,7 +23,7 @@ export function nextFetchBytes(usualBytes: number, { askedBytes, tookMs, partiti
   }
   const isOfMarkers = markerBytes >= usualBytes / 2 && markerBytes >= 0.75 * bytesOf(partitions)
   if (!isOfMarkers) return usualBytes
-  const factor = Math.min(4, responseMs / Math.max(1, tookMs))
+  const factor = Math.min(4, targetResponseMs / Math.max(1, tookMs))
   return Math.max(usualBytes, Math.min(largestBytes, Math.floor(factor * askedBytes)))
 }
 

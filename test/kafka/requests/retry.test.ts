@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import { RequestFailure } from '../../../src/kafka/requests/connection.js'
-import { retryRequest, retryWithoutResponse } from '../../../src/kafka/requests/retry.js'
+import { retryPendingIds, retryRequest } from '../../../src/kafka/requests/retry.js'
 import { ManualClock } from '../../../src/testing/index.js'
 
 test.each([
@@ -28,7 +28,7 @@ test.each([
   await runtime.advance(5_000)
   const startedAt = runtime.monotonicNow()
   const asked: string[] = []
-  const retried = retryWithoutResponse(
+  const retried = retryPendingIds(
     { runtime, requestTimeoutMs: 1_000 },
     ['a', 'b'],
     { expiresAt: startedAt + givenMs },

@@ -27,15 +27,15 @@ export const produce: ApiCodec<'Produce'> = {
   decodeResponse: (reader, version) => {
     const topics = reader.array((topicReader) => {
       const topic = topicReader.string()
-      const partitions = topicReader.array((response) => {
-        const partition = response.int32()
-        const errorCode = response.int16()
-        const baseOffset = response.int64()
+      const partitions = topicReader.array((partitionReader) => {
+        const partition = partitionReader.int32()
+        const errorCode = partitionReader.int16()
+        const baseOffset = partitionReader.int64()
         const logAppendTimeAndLogStartOffset = 16
-        response.skip(logAppendTimeAndLogStartOffset)
-        const recordErrors = version >= 8 ? response.array(readRecordError) : []
-        const errorMessage = version >= 8 ? response.nullableString() : null
-        response.end()
+        partitionReader.skip(logAppendTimeAndLogStartOffset)
+        const recordErrors = version >= 8 ? partitionReader.array(readRecordError) : []
+        const errorMessage = version >= 8 ? partitionReader.nullableString() : null
+        partitionReader.end()
         return { partition, errorCode, baseOffset, errorMessage, recordErrors }
       })
       topicReader.end()
