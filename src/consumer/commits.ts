@@ -73,20 +73,20 @@ export class Commits {
       return offsets ? { ...options, offsets } : options
     })
     const settle = (failure?: { readonly error: unknown }): void => {
-      this.#inFlight.delete(tracked)
+      this.#inFlight.delete(settled)
       if (failure === undefined && carried.some(([cursor]) => cursor.hasUncommitted)) {
         this.#batchesWithoutOffsets = 0
         this.#onProgress()
       }
       for (const [cursor, offset] of carried) cursor.trackSettled(offset, failure)
     }
-    const tracked = result.then(
+    const settled = result.then(
       () => settle(),
       (error: unknown) => settle({ error }),
     )
-    this.#inFlight.add(tracked)
+    this.#inFlight.add(settled)
     // A new promise, so that a failure which the user ignores is still an unhandled rejection.
-    return tracked.then(() => result)
+    return settled.then(() => result)
   }
 
   /** Undefined for malformed offsets, which the send itself then refuses. */

@@ -123,7 +123,8 @@ export class Loop {
       const message = `Consumers have joined the group '${group?.id}', and get the same messages as this reader; stop them, or give this reader its own groupId`
       this.end(retriableError(message))
     }
-    const topicChecked = (topic: string, partitions: number | undefined): void => this.#trackTopic(topic, partitions)
+    const topicChecked = (topic: string, partitions: number | undefined): void =>
+      this.#onTopicChecked(topic, partitions)
     this.#atEnd(this.#reading.watch({ group, topics, consumersCame, topicChecked }))
     if (group !== undefined) this.#refresh().catch(() => undefined)
     // Such a topic may still be refused, and the loop must not have committed anything by then.
@@ -342,7 +343,7 @@ export class Loop {
   }
 
   /** Opens partitions that were added. A reading up to the ends keeps to those of its call. */
-  #trackTopic(topic: string, partitions: number | undefined): void {
+  #onTopicChecked(topic: string, partitions: number | undefined): void {
     if (this.#signal.aborted) return
     const { stopsAtEnd } = this.#plan
     if (partitions === undefined) {

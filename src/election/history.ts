@@ -85,7 +85,7 @@ export class TermHistory {
     const before = this.#state.lease
     this.#state = forgetBelow(applyRecord(this.#state, read).state, settledBelow)
     const { lease } = this.#state
-    if (lease !== undefined && lease !== before) this.#track(lease)
+    if (lease !== undefined && lease !== before) this.#addLease(lease)
   }
 
   /** The terms that were seen, oldest first. */
@@ -93,7 +93,7 @@ export class TermHistory {
     return this.#terms.map((draft) => withJson<PastTermFields>({ ...draft }))
   }
 
-  #track(lease: LeaseEntry): void {
+  #addLease(lease: LeaseEntry): void {
     const last = this.#terms.at(-1)
     const open = last?.ending === 'open' ? last : undefined
     if (lease.kind !== 'lease') {

@@ -219,7 +219,7 @@ export class BumpLock {
       described = await settleUnknownIds(this.#cluster, this.#node, 'mint', response, options)
     } catch (error) {
       if (!(error instanceof RequestFailure)) throw error
-      this.#trackError()
+      this.#forgetCoordinator()
       throwIfPermanent(error, attempted)
       throw new LookupFailure(`The transaction coordinator of '${this.#role}' did not respond: ${error.message}`, error)
     }
@@ -237,7 +237,7 @@ export class BumpLock {
     }
     const refusal = refusalError('DescribeTransactions', description.errorCode, attempted)
     if (disposition === 'permanent') throw refusal
-    this.#trackError()
+    this.#forgetCoordinator()
     throw new LookupFailure(refusal.message, refusal)
   }
 
@@ -269,17 +269,17 @@ export class BumpLock {
       if (disposition === 'retry-now') return { kind: 'repeat-lookup' }
       const refusal = refusalError('InitProducerId', response.errorCode, attempted)
       if (disposition === 'permanent') throw refusal
-      this.#trackError()
+      this.#forgetCoordinator()
       return { kind: 'failed', unknown: false, cause: refusal }
     } catch (error) {
       if (!(error instanceof RequestFailure)) throw error
-      this.#trackError()
+      this.#forgetCoordinator()
       throwIfPermanent(error, attempted)
       return { kind: 'failed', unknown: error.written, cause: error }
     }
   }
 
-  #trackError(): void {
+  #forgetCoordinator(): void {
     this.#queue.fastestLookupMs = undefined
     this.#cluster.coordinators.trackError(transactionKey(this.#role))
     this.#cluster.coordinators.forget(transactionKey(this.#role))

@@ -275,13 +275,13 @@ export class Survey {
         const errorCode = errorCodeOf(response)
         const outcome = outcomeOfCode(request.api, errorCode, attempted)
         if (outcome === undefined) return { kind: 'responded', value: response }
-        if (outcome.kind !== 'no-response') return this.#tracked(outcome)
+        if (outcome.kind !== 'no-response') return this.#reportIfUnserved(outcome)
         last = outcome
       } catch (error) {
         last = this.#withPace(outcomeOf(error, deadline, attempted))
         // Another attempt at `seed` asks the next broker of the list; a named broker would only be asked again.
         const mayBeAnother = node === 'seed' || (error instanceof RequestFailure && error.kind === 'closed')
-        if (last.kind !== 'no-response' || !mayBeAnother) return this.#tracked(last)
+        if (last.kind !== 'no-response' || !mayBeAnother) return this.#reportIfUnserved(last)
       }
       await pause(runtime, backoffMs(runtime, attempt), deadline)
     }
@@ -294,7 +294,7 @@ export class Survey {
     return { ...outcome, reason: `${outcome.reason}; Kafka's responses are slow, so give the check a longer timeout` }
   }
 
-  #tracked(outcome: WithoutResponse): WithoutResponse {
+  #reportIfUnserved(outcome: WithoutResponse): WithoutResponse {
     if (outcome.kind === 'unsupported' || outcome.kind === 'refused') this.#onUnserved(outcome.reason)
     return outcome
   }

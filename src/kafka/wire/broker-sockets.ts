@@ -98,7 +98,7 @@ export class BrokerSockets {
   }
 
   /** Gives way for long, because the broker is up and has turned a dial away. */
-  trackLimit(): void {
+  giveWayAtLimit(): void {
     this.giveWay(this.#further.some(isConnected) ? limitedForMs : idleCloseMs, 'own')
   }
 

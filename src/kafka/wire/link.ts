@@ -135,7 +135,7 @@ export class Link {
       if (broker.versions[metadataApiKey] === undefined) throw new NotABrokerError()
       this.#versions = broker.versions
       this.#connection = connection
-      this.#trackSession(connection)
+      this.#setAuthenticationDue(connection)
     } catch (error) {
       const failure = this.#dialFailure(error)
       this.destroy(failure)
@@ -166,7 +166,7 @@ export class Link {
     try {
       const connection = this.#connected()
       await connection.authenticate()
-      this.#trackSession(connection)
+      this.#setAuthenticationDue(connection)
     } catch (error) {
       throw this.#dialFailure(error)
     }
@@ -238,7 +238,7 @@ export class Link {
    * due: half of the session is left then. Never earlier than kafkajs's own instant, before which its `authenticate`
    * does nothing.
    */
-  #trackSession(connection: KafkajsConnection): void {
+  #setAuthenticationDue(connection: KafkajsConnection): void {
     const lifetimeMs = Number(String(connection.sessionLifetime))
     const isLimited = Boolean(connection.sasl) && lifetimeMs > 0
     const usableMs = Math.max(lifetimeMs - connection.reauthenticationThreshold, lifetimeMs / 2)

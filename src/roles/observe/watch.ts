@@ -160,7 +160,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     const log = await this.#persist((deadline) => this.#services.log(deadline))
     const unlisten = log.listenToAll({
       mayLag: this.#mayLag,
-      changed: (role) => this.#track(log, role),
+      changed: (role) => this.#onRoleChanged(log, role),
       forgotten: (role) => this.#forget(role),
       topicChanged: (error) => this.#own.abort(error),
     })
@@ -175,14 +175,14 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     const { described } = await this.#persist((deadline) => this.#describeRoles(log, led, deadline, { retries: true }))
     this.#leaseEndOf = await this.#ages?.date(undatedOf(this.#services, log, described), untilAborted(signal))
     if (this.#withNotes) await this.#tailNotes(log)
-    for (const role of roles) this.#track(log, role)
+    for (const role of roles) this.#onRoleChanged(log, role)
     return log
   }
 
   async #tailNotes(log: CoordinationLog): Promise<void> {
     const { notes, runtime } = this.#services
     const fail = (error: unknown): void => this.#own.abort(error)
-    this.#finally(notes.listen({ changed: (role) => this.#track(log, role), topicChanged: fail }))
+    this.#finally(notes.listen({ changed: (role) => this.#onRoleChanged(log, role), topicChanged: fail }))
     const read = (): Promise<boolean> => this.#persist((deadline) => notes.readIfPresent(this.#roles, deadline))
     const awaitTopic = async (): Promise<void> => {
       do await sleep(runtime, notesTopicPollMs, this.#signal)
@@ -213,7 +213,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   }
 
   /** Called in the tick in which records of the role were folded. */
-  #track(log: CoordinationLog, role: Role): void {
+  #onRoleChanged(log: CoordinationLog, role: Role): void {
     if (this.#roles !== undefined && !this.#roles.has(role)) return
     this.#changed.add(role)
     const state = log.stateOf(role)
@@ -295,7 +295,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
           due.add(role)
         }
       }
-      if (due.size > 0) void this.#trackExpired(log, due)
+      if (due.size > 0) void this.#reportExpired(log, due)
       this.#setTimer(log, next)
     })
   }
@@ -304,7 +304,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
    * Reads to the end before it reports an expiry: if this process was stopped or cut off, the log may hold a renewal
    * that was not read yet.
    */
-  async #trackExpired(log: CoordinationLog, roles: ReadonlySet<Role>): Promise<void> {
+  async #reportExpired(log: CoordinationLog, roles: ReadonlySet<Role>): Promise<void> {
     try {
       await this.#persist((deadline) => log.readAllToEnd(roles, deadline))
       for (const role of roles) this.#changed.add(role)
