@@ -136,7 +136,7 @@ const consumedFields: ReadonlySet<string> = new Set([
   'leaderEpoch',
 ])
 const recordFields: ReadonlySet<string> = new Set(['topic', 'messages', 'codec'])
-const ownFields: ReadonlySet<string> = new Set(['isMessage', 'isFromMailbox', 'fleet'])
+const internalFields: ReadonlySet<string> = new Set(['isMessage', 'isFromMailbox', 'fleet'])
 const offsetsFields: ReadonlySet<string> = new Set(['consumerGroupId', 'topics'])
 const topicFields: ReadonlySet<string> = new Set(['topic', 'partitions'])
 const partitionFields: ReadonlySet<string> = new Set(['partition', 'offset', 'metadata'])
@@ -160,7 +160,7 @@ export function prepareSend(
   runtime: Runtime,
   coordinationTopic?: string,
 ): PreparedSend {
-  checkFields('record', record, recordFields, ownFields)
+  checkFields('record', record, recordFields, internalFields)
   const { topic, messages } = record
   checkTopicName(topic)
   // As with kafkajs, an empty list is no mistake. Its transaction carries the lease, so the broker checks the token all

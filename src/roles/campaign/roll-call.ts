@@ -36,7 +36,7 @@ export function othersInQueue(state: RoleState | undefined, self: MemberId): rea
  * Since when the only other member of the queue has been first in line for a vacant role, in monotonic ms. It may then
  * challenge at once, whatever the member's lease and stagger are. Infinity if there is no such member.
  */
-function onlyStandbyFirstSince(state: RoleState | undefined, self: MemberId): number {
+function soleStandbyFirstInLineSince(state: RoleState | undefined, self: MemberId): number {
   const [only, ...more] = othersInQueue(state, self)
   const own = state && registrationOf(state, self)
   const lease = state?.lease
@@ -71,7 +71,7 @@ export async function findsLiveMember(
     }
   }
   const fullWaitMs = Math.max(shortestWaitMs, settings.requestTimeoutMs)
-  const missedMs = runtime.monotonicNow() - onlyStandbyFirstSince(log.stateOf(role), settings.memberId)
+  const missedMs = runtime.monotonicNow() - soleStandbyFirstInLineSince(log.stateOf(role), settings.memberId)
   // A member that was first in line for a whole lease and did not challenge needs no more time.
   const waitMs = missedMs > Math.max(fullWaitMs, settings.policy.leaseMs) ? longestGapMs : fullWaitMs
   const gapMs = Math.min(longestGapMs, waitMs / queue.length)
