@@ -43,7 +43,7 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
   const over = new AbortController()
   const { signal, unlink } = linkedSignal([options.signal, over.signal])
   const attempts: Attempt[] = []
-  const withoutResponse = (afterMs: number): string => {
+  const silenceText = (afterMs: number): string => {
     const problems = new Set(attempts.flatMap(({ kafka }) => kafka.lastProblem() ?? []))
     const why = problems.size === 0 ? '' : `: ${[...problems].join('; ')}`
     return `Kafka at ${brokers.join(', ')} did not respond within ${afterMs / 1_000} s${why}`
@@ -53,7 +53,7 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
     let pauseMs = explainAfterMs
     for (let waitedMs = pauseMs; waitedMs < reachTimeoutMs; waitedMs += pauseMs) {
       await sleep(systemRuntime, pauseMs, signal)
-      printMessage(`${withoutResponse(waitedMs)}. Still trying`)
+      printMessage(`${silenceText(waitedMs)}. Still trying`)
       pauseMs = explainEveryMs
     }
   }
@@ -98,7 +98,7 @@ export async function reachCluster(options: ReachOptions): Promise<CoordinationC
     return used
   } catch (error) {
     if (!(error instanceof AggregateError)) throw error
-    const reason = withoutResponse(reachTimeoutMs)
+    const reason = silenceText(reachTimeoutMs)
     const hasAdvice = reason.includes('check that Kafka is running')
     const message = hasAdvice ? reason : `${reason}. Check that Kafka runs, and the connection settings`
     throw new CommandError(exitCodes.unreachable, message, { cause: error })

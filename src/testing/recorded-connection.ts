@@ -63,9 +63,9 @@ export class RecordedConnection extends TopicMakingConnection {
 
   #trackRecords({ topics }: ApiRequest<'Produce'>, response: ApiResponse<'Produce'>): void {
     for (const { topic, partitions } of topics) {
-      const responded = response.topics.find((one) => one.topic === topic)?.partitions ?? []
+      const produced = response.topics.find((one) => one.topic === topic)?.partitions ?? []
       for (const { partition, batch } of partitions) {
-        const { errorCode, baseOffset = 0n } = responded.find((one) => one.partition === partition) ?? {}
+        const { errorCode, baseOffset = 0n } = produced.find((one) => one.partition === partition) ?? {}
         if (errorCode !== 0) continue
         batch.records.forEach((record, index) => {
           this.#records.push(

@@ -183,7 +183,7 @@ export function reachableBroker(facts: readonly BrokerFacts[]): Node | undefined
 
 /** The greatest value of a setting among the brokers that responded. */
 export function settingOf(facts: readonly BrokerFacts[], name: string): number | undefined {
-  const responded = facts.flatMap(({ settings }) => (settings.kind === 'responded' ? [settings.value] : []))
-  const values = responded.flatMap((settings) => numberOf(settings, name) ?? [])
+  const known = facts.flatMap(({ settings }) => (settings.kind === 'responded' ? [settings.value] : []))
+  const values = known.flatMap((settings) => numberOf(settings, name) ?? [])
   return values.length === 0 ? undefined : Math.max(...values)
 }

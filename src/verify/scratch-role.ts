@@ -104,8 +104,8 @@ export class ScratchRole {
   }
 
   /** The reply, if it is a success. */
-  async must<R extends Reply>(response: Promise<R>): Promise<R> {
-    const reply = await response
+  async must<R extends Reply>(pending: Promise<R>): Promise<R> {
+    const reply = await pending
     if (reply.errorCode !== 0) throw this.refusal(reply)
     return reply
   }
@@ -189,15 +189,15 @@ export class ScratchRole {
     this.#deadline.signal?.throwIfAborted()
     const key = transactionKey(this.name)
     const { coordinators } = this.#cluster
-    const responded = await coordinators.ask(key, 'work', request, errorCodeOf, this.#writing(), this.#deadline)
+    const outcome = await coordinators.ask(key, 'work', request, errorCodeOf, this.#writing(), this.#deadline)
     this.hasResponse = true
     // A copy of the request may act later, or have fenced its own repetition (I9, unknown outcome). A sound broker
     // would then look faulty.
-    const mayHaveBumped = request.api === 'InitProducerId' && responded.appliedBefore
-    if (responded.responseLost || (mayHaveBumped && responded.disposition === 'fenced')) {
+    const mayHaveBumped = request.api === 'InitProducerId' && outcome.appliedBefore
+    if (outcome.responseLost || (mayHaveBumped && outcome.disposition === 'fenced')) {
       throw new OperatingFailure(`${request.api} had to be sent twice, so the broker's state is not known`)
     }
-    return responded.response
+    return outcome.response
   }
 }
 

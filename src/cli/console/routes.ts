@@ -51,10 +51,10 @@ const json = 'application/json; charset=utf-8'
 const eventStream = 'text/event-stream'
 const oneRole = '/api/roles/'
 
-type FleetResponse = (fleet: ObservedFleet, query: URLSearchParams, signal: AbortSignal) => Promise<object>
+type FleetRoute = (fleet: ObservedFleet, query: URLSearchParams, signal: AbortSignal) => Promise<object>
 
 /** The JSON of a fleet, by path. Names stand in the query, because browsers remove `.` and `..` from a path. */
-const fleetResponses: ReadonlyMap<string, FleetResponse> = new Map<string, FleetResponse>([
+const fleetRoutes: ReadonlyMap<string, FleetRoute> = new Map<string, FleetRoute>([
   ['/api/fleet/members', async (fleet, _, signal) => ({ members: await fleet.members({ signal }) })],
   [
     '/api/fleet/entities',
@@ -81,7 +81,7 @@ const fleetResponses: ReadonlyMap<string, FleetResponse> = new Map<string, Fleet
   ],
 ])
 
-export function respondTo(
+export function requestHandler(
   services: RouteServices,
 ): (request: IncomingMessage, response: ServerResponse) => Promise<void> {
   const { client, allowedHosts, registry, fleets, roleJson, observer, streams, historyOf, files, startedAt } = services
@@ -118,12 +118,12 @@ export function respondTo(
       if (role === 'malformed') return refuse(response, 400, 'the role is not percent-encoded UTF-8; write % as %25')
       return role === undefined ? await respondWithRoles(response) : await respondWithRole(response, role)
     }
-    const fleetResponse = fleetResponses.get(path)
-    if (fleetResponse !== undefined) return await respondWithFleet(response, fleetResponse, new URLSearchParams(query))
+    const fleetRoute = fleetRoutes.get(path)
+    if (fleetRoute !== undefined) return await respondWithFleet(response, fleetRoute, new URLSearchParams(query))
     return refuse(response, 404, 'there is nothing at this path; try / or /api/roles')
   }
 
-  async function respondWithFleet(response: ServerResponse, ask: FleetResponse, query: URLSearchParams): Promise<void> {
+  async function respondWithFleet(response: ServerResponse, ask: FleetRoute, query: URLSearchParams): Promise<void> {
     const name = query.get('fleet') ?? ''
     const gone = new AbortController()
     response.once('close', () => gone.abort())

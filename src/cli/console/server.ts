@@ -20,7 +20,7 @@ import { pageFiles } from './page-files.js'
 import { recentTerms } from './recent-terms.js'
 import { roleJson } from './role-json.js'
 import { RoleRegistry } from './role-registry.js'
-import { respondTo } from './routes.js'
+import { requestHandler } from './routes.js'
 import { type TermLog, termsByRole } from './term-log.js'
 
 export interface ConsoleOptions {
@@ -85,7 +85,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
   )
   const recent = recentTerms(registry, options.termLog ?? termsByRole(client), runtime, signal)
   const countTerms = () => recent.refresh(registry.statuses().filter((status) => !fleets.placeOf(status)))
-  const respond = respondTo({
+  const respond = requestHandler({
     client,
     allowedHosts: [host, ...allowedHosts].flatMap((name) => hostName(name) ?? []),
     registry,
@@ -100,7 +100,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     files: pageFiles(),
     startedAt: runtime.wallNow(),
   })
-  const server = createServer((request, response) => void responded(respond(request, response), response))
+  const server = createServer((request, response) => void catchAs500(respond(request, response), response))
   server.maxConnections = maxConnections
   const listening = await listen(server, host, port).catch((error: unknown) => {
     unlink()
@@ -133,9 +133,9 @@ const closeGraceMs = 500
 const maxConnections = 200
 
 /** Turns an exception into a response with status 500, so that it does not end the console. */
-async function responded(reply: Promise<void>, response: ServerResponse<IncomingMessage>): Promise<void> {
+async function catchAs500(responding: Promise<void>, response: ServerResponse<IncomingMessage>): Promise<void> {
   try {
-    await reply
+    await responding
   } catch {
     if (!response.headersSent) response.writeHead(500)
     response.end()

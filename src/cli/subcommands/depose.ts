@@ -40,11 +40,11 @@ export async function depose(role: string, flags: DeposeFlags): Promise<number> 
 
 async function confirm(question: string): Promise<void> {
   const terminal = createInterface({ input: process.stdin, output: process.stderr })
-  const answer = await new Promise<string>((resolve) => {
+  const typed = await new Promise<string>((resolve) => {
     terminal.question(question, resolve)
     // Ctrl-D closes the terminal without input, which counts as no.
     terminal.once('close', () => resolve(''))
   })
   terminal.close()
-  if (!/^y(?:es)?$/i.test(answer.trim())) throw new CommandError(exitCodes.failed, 'Nothing was changed.')
+  if (!/^y(?:es)?$/i.test(typed.trim())) throw new CommandError(exitCodes.failed, 'Nothing was changed.')
 }

@@ -103,14 +103,14 @@ export class CallHealth {
 
   async forward(entity: string, response: ServerResponse, forward: () => Promise<boolean>): Promise<boolean> {
     const beganAt = this.#runtime.monotonicNow()
-    const hasResponse = await forward()
+    const isHandled = await forward()
     const subject = (): string => requestsFor(entity)
-    if (hasResponse && hasBrokenOff(response)) {
+    if (isHandled && hasBrokenOff(response)) {
       this.#responses.failed(subject(), 'the connection to the owner broke off', beganAt)
-    } else if (hasResponse && !response.headersSent) {
+    } else if (isHandled && !response.headersSent) {
       this.#responses.failed(subject(), 'the owner had not answered when the caller gave up', beganAt)
     } else this.#responses.succeeded(subject)
-    return hasResponse
+    return isHandled
   }
 }
 

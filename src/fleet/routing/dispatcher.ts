@@ -58,9 +58,9 @@ export class WatchingDispatcher implements Dispatcher {
   }
 
   /** The response with the status that the owner gave. */
-  restored(upstream: Response): Response {
-    if (!this.#isDisguised) return upstream
-    const { body, statusText, headers, url, redirected } = upstream
+  restored(upstreamResponse: Response): Response {
+    if (!this.#isDisguised) return upstreamResponse
+    const { body, statusText, headers, url, redirected } = upstreamResponse
     const original = new Response(body, { status: misdirected, statusText, headers })
     return Object.defineProperties(original, { url: { value: url }, redirected: { value: redirected } })
   }

@@ -44,10 +44,10 @@ async function send(entity: EntityName, hop: Hop, path: string, init: RequestIni
   const dispatcher = new WatchingDispatcher(init.dispatcher)
   try {
     const request = Object.assign({ ...init, headers, redirect, signal }, dispatcher.isUsable ? { dispatcher } : {})
-    const upstream = dispatcher.restored(await fetch(origin + path, request))
-    if (upstream.body === null) unlink()
-    else bodies.register(upstream.body, unlink)
-    return upstream
+    const upstreamResponse = dispatcher.restored(await fetch(origin + path, request))
+    if (upstreamResponse.body === null) unlink()
+    else bodies.register(upstreamResponse.body, unlink)
+    return upstreamResponse
   } catch (error) {
     unlink()
     trackUnknownEffect(init.signal)

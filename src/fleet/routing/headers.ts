@@ -77,8 +77,8 @@ function inUtf8(contentType: string): string {
 }
 
 /** The owner's response headers. Node refuses `Trailer` in a response that is not chunked. */
-export function responseHeaders(upstream: IncomingMessage, isChunked: boolean): OutgoingHttpHeaders {
-  const sent = fieldsOf(upstream.rawHeaders)
+export function responseHeaders(upstreamResponse: IncomingMessage, isChunked: boolean): OutgoingHttpHeaders {
+  const sent = fieldsOf(upstreamResponse.rawHeaders)
   const fields = without(sent, notCopied, listedIn(sent))
   copy(sent, fields, isChunked ? ['trailer', 'content-length'] : ['content-length'])
   return objectOf(fields)

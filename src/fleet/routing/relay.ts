@@ -16,7 +16,7 @@ import type { Hop } from './router.js'
 /**
  * Takes over the connection to an owner that has responded with 101. `head` is what the owner sent after its headers.
  */
-export type Switch = (upstream: IncomingMessage, owner: Socket, head: Buffer, hop: Hop) => void
+export type Switch = (upstreamResponse: IncomingMessage, owner: Socket, head: Buffer, hop: Hop) => void
 
 export interface Outgoing extends Changes {
   /** Set if the request is an upgrade. */
@@ -124,12 +124,12 @@ function passContinue(response: ServerResponse & { readonly _sent100?: boolean }
   if (!response._sent100 && !response.headersSent) response.writeContinue()
 }
 
-function passBack(upstream: IncomingMessage, exchange: HttpExchange): void {
-  upstream.on('error', () => replyBroken(exchange))
+function passBack(upstreamResponse: IncomingMessage, exchange: HttpExchange): void {
+  upstreamResponse.on('error', () => replyBroken(exchange))
   try {
-    writeResponseHead(upstream, exchange)
-    passHeadAndTrailers(upstream, exchange.response)
-    upstream.pipe(exchange.response)
+    writeResponseHead(upstreamResponse, exchange)
+    passHeadAndTrailers(upstreamResponse, exchange.response)
+    upstreamResponse.pipe(exchange.response)
   } catch {
     // `writeHead` throws if other code has already responded, or if the owner's status or headers are invalid.
     replyBroken(exchange)

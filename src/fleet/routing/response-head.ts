@@ -4,12 +4,13 @@ import type { HttpExchange } from './exchange.js'
 import { responseHeaders } from './headers.js'
 
 /** The owner's headers replace local ones of the same name, but cookies and `Vary` are merged. */
-export function writeResponseHead(upstream: IncomingMessage, { request, response }: HttpExchange): void {
-  const { statusCode = 502, statusMessage = '' } = upstream
+export function writeResponseHead(upstreamResponse: IncomingMessage, { request, response }: HttpExchange): void {
+  const { statusCode = 502, statusMessage = '' } = upstreamResponse
   const mayHaveBody = request.method !== 'HEAD' && statusCode !== 204 && statusCode !== 304
-  const isChunked = mayHaveBody && request.httpVersion === '1.1' && upstream.headers['content-length'] === undefined
-  const headers = responseHeaders(upstream, isChunked)
-  const cookies = upstream.headers['set-cookie'] ?? []
+  const isChunked =
+    mayHaveBody && request.httpVersion === '1.1' && upstreamResponse.headers['content-length'] === undefined
+  const headers = responseHeaders(upstreamResponse, isChunked)
+  const cookies = upstreamResponse.headers['set-cookie'] ?? []
   for (const [name, value] of Object.entries(headers)) {
     const key = name.toLowerCase()
     if (key === 'set-cookie') headers[name] = mergedCookies(response.getHeader(key), cookies)
@@ -17,11 +18,14 @@ export function writeResponseHead(upstream: IncomingMessage, { request, response
   }
   // `Upgrade` is hop-by-hop, but a 426 must name the protocols, and `forwardUpgrade` can pass them on (RFC 9110,
   // 15.5.22).
-  if (statusCode === 426 && upstream.headers.upgrade !== undefined) {
+  if (statusCode === 426 && upstreamResponse.headers.upgrade !== undefined) {
     // A `Connection` header replaces Node's own decision on keep-alive.
     const isClosing = /\bclose\b/i.test(String(response.getHeader('connection')))
     const staysOpen = response.shouldKeepAlive && request.httpVersion === '1.1' && !isClosing
-    Object.assign(headers, { Upgrade: upstream.headers.upgrade, Connection: staysOpen ? 'Upgrade' : 'Upgrade, close' })
+    Object.assign(headers, {
+      Upgrade: upstreamResponse.headers.upgrade,
+      Connection: staysOpen ? 'Upgrade' : 'Upgrade, close',
+    })
   }
   // Node's parser accepts control characters in the reason phrase, and `writeHead` does not.
   const reason = /^[\t\x20-\x7e\x80-\xff]*$/.test(statusMessage) ? statusMessage : ''

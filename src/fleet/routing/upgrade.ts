@@ -56,9 +56,9 @@ export async function forwardUpgrade(
   }
   const server = socket.server?.listening === true ? socket.server : undefined
   const { exchange, release } = exchangeOn(request, socket)
-  const onSwitch: Switch = (upstream, owner, ownersHead, hop) => {
+  const onSwitch: Switch = (upstreamResponse, owner, ownersHead, hop) => {
     owner.on('error', ignore)
-    if (!passSwitch(upstream, exchange)) return void owner.destroy()
+    if (!passSwitch(upstreamResponse, exchange)) return void owner.destroy()
     release()
     // The caller's early bytes go out only now. An owner that refuses would have read them as a further request.
     if (head.length > 0) owner.write(head)
@@ -114,13 +114,13 @@ function exchangeOn(request: IncomingMessage, socket: Socket): { exchange: HttpE
 }
 
 /** Sends the owner's 101 to the caller. False if the caller has gone or got 502. */
-function passSwitch(upstream: IncomingMessage, exchange: HttpExchange): boolean {
+function passSwitch(upstreamResponse: IncomingMessage, exchange: HttpExchange): boolean {
   if (isOver(exchange)) return false
   const { response } = exchange
   try {
     response.sendDate = false
-    response.setHeader('Upgrade', upstream.headers.upgrade ?? '').setHeader('Connection', 'Upgrade')
-    writeResponseHead(upstream, exchange)
+    response.setHeader('Upgrade', upstreamResponse.headers.upgrade ?? '').setHeader('Connection', 'Upgrade')
+    writeResponseHead(upstreamResponse, exchange)
     response.end()
     return true
   } catch {

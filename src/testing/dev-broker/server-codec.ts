@@ -85,13 +85,13 @@ export function relayedApi<A extends ServedName>(codec: RelayedCodec<A>): Served
 }
 
 /** Serves the parts of a request one after the other. */
-export async function inSequence<Part, Reply>(
+export async function inSequence<Part, Result>(
   parts: readonly Part[],
-  serve: (part: Part) => Promise<Reply>,
-): Promise<Reply[]> {
-  const responses: Reply[] = []
-  for (const part of parts) responses.push(await serve(part))
-  return responses
+  serve: (part: Part) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = []
+  for (const part of parts) results.push(await serve(part))
+  return results
 }
 
 /** The delay that the broker asks of a client, in ms: always 0, because there are no quotas. */

@@ -162,11 +162,11 @@ class LinkConnection extends MemoryConnection {
     request: ApiRequest<A> & { readonly api: A },
     options: RequestOptions,
   ): Promise<ApiResponse<A>> {
-    const response = super.request<A>(node, channel, request, options)
+    const pending = super.request<A>(node, channel, request, options)
     const asked: ApiRequest<ApiName> = request
-    if (asked.api !== 'Fetch' || asked.minBytes === 0 || asked.maxWaitMs === 0) return response
+    if (asked.api !== 'Fetch' || asked.minBytes === 0 || asked.maxWaitMs === 0) return pending
     // Responses arrive within one tick of the event loop, so a poll that reads a long log would block it.
-    return response.then((response) =>
+    return pending.then((response) =>
       isFarBehind(response as ApiResponse<'Fetch'>) ? sleep(this.#runtime, 0).then(() => response) : response,
     )
   }

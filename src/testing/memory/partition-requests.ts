@@ -196,7 +196,7 @@ export function fetch(
   const read = (): { response: ServedResponse<'Fetch'>; isWorthResponding: boolean } => {
     let bytes = 0
     let hasError = false
-    const responded = ofEachPartition(request.topics, (wanted, topic) => {
+    const fetched = ofEachPartition(request.topics, (wanted, topic) => {
       const limit = Math.min(wanted.maxBytes, Math.max(1, request.maxBytes - bytes))
       const isFull = bytes > 0 && bytes >= request.maxBytes
       const found = topics.partition(topic, wanted.partition)
@@ -206,7 +206,7 @@ export function fetch(
       return partition
     })
     return {
-      response: { errorCode: code.none, topics: responded },
+      response: { errorCode: code.none, topics: fetched },
       isWorthResponding: hasError || (bytes > 0 && bytes >= request.minBytes),
     }
   }

@@ -233,7 +233,7 @@ function decideEndOnVersion2(
   const wanted = end.committed ? 'PrepareCommit' : 'PrepareAbort'
   const prepare = (): CoordinatorDecision => ({ kind: 'write', next: preparedState(current, wanted, bumps, end) })
   const invalid = refused(code.invalidTransactionState)
-  const responded: CoordinatorDecision = { kind: 'response', idAndEpoch: own }
+  const unchanged: CoordinatorDecision = { kind: 'response', idAndEpoch: own }
   switch (current.state) {
     case 'Ongoing':
       return prepare()
@@ -241,11 +241,11 @@ function decideEndOnVersion2(
     case 'PrepareAbort':
       return current.state === wanted ? refused(code.concurrentTransactions) : invalid
     case 'CompleteCommit':
-      if (end.committed) return !bumps || isRetry ? responded : invalid
+      if (end.committed) return !bumps || isRetry ? unchanged : invalid
       return bumps && !isRetry ? prepare() : invalid
     case 'CompleteAbort':
       if (end.committed) return invalid
-      return bumps && !isRetry ? prepare() : responded
+      return bumps && !isRetry ? prepare() : unchanged
     case 'Empty':
       return bumps && !end.committed ? prepare() : invalid
   }

@@ -96,9 +96,9 @@ export class FleetPage {
   async #read(query, signal) {
     /** @param {string} part */
     const ask = async (part, parameters = query) => {
-      const answer = await fetch(`/api/fleet/${part}?${new URLSearchParams(parameters)}`, { signal })
-      const body = await answer.json()
-      if (!answer.ok) throw new Error(body.error)
+      const response = await fetch(`/api/fleet/${part}?${new URLSearchParams(parameters)}`, { signal })
+      const body = await response.json()
+      if (!response.ok) throw new Error(body.error)
       return body
     }
     if (isList(query)) {

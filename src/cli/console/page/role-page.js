@@ -42,7 +42,7 @@ export class RolePage {
   /** @type {ReturnType<typeof setTimeout> | undefined} */
   #asking = undefined
   #factsFor = ''
-  #isAnswered = false
+  #hasAsked = false
   #meter = make('meter')
   #left = make('span')
 
@@ -63,7 +63,7 @@ export class RolePage {
     showRuns(role)
     this.#history = undefined
     this.#factsFor = ''
-    this.#isAnswered = false
+    this.#hasAsked = false
     hues.clear()
     if (role === undefined) return
     setText(byId('role-title'), shownName(role))
@@ -81,7 +81,7 @@ export class RolePage {
 
   #render() {
     const known = this.#role === undefined ? undefined : this.#model.roles.get(this.#role)
-    byId('role-missing').hidden = known !== undefined || !this.#model.isSettled || !this.#isAnswered
+    byId('role-missing').hidden = known !== undefined || !this.#model.isSettled || !this.#hasAsked
     byId('role-body').hidden = known === undefined
     if (known === undefined) return
     const { holder, term, token, termExact, beganAt, authority, changedAt, roster, recentTerms, lease } = known.status
@@ -169,7 +169,7 @@ export class RolePage {
     if (role === undefined) return
     const history = await historyOf(role)
     if (role !== this.#role) return
-    this.#isAnswered = true
+    this.#hasAsked = true
     this.#history = history ?? this.#history
     this.#render()
     this.#showHistory()

@@ -49,7 +49,7 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
   async serve(question, { ask }) {
     const { acks } = question
     if (acks !== -1 && acks !== 0 && acks !== 1) {
-      return responded(question, () => refused(code.invalidRequiredAcks, `acks is ${acks}, and must be -1, 0 or 1`))
+      return responseTo(question, () => refused(code.invalidRequiredAcks, `acks is ${acks}, and must be -1, 0 or 1`))
     }
     const refusals = new Map<string, ProduceRefusal>()
     const topics: AskedTopic[] = []
@@ -70,13 +70,13 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
     for (const { topic, partitions } of response.topics) {
       for (const partition of partitions) accepted.set(placeOf(topic, partition.partition), partition)
     }
-    const reply = responded(question, (place) => {
+    const merged = responseTo(question, (place) => {
       const found = refusals.get(place) ?? accepted.get(place)
       if (found === undefined) throw new Error(`the cluster left ${place} out of its answer`)
       return found
     })
-    if (acks !== 0) return reply
-    const failed = reply.topics.flatMap(({ partitions }) => partitions).find(({ errorCode }) => errorCode !== 0)
+    if (acks !== 0) return merged
+    const failed = merged.topics.flatMap(({ partitions }) => partitions).find(({ errorCode }) => errorCode !== 0)
     if (failed === undefined) throw new NoResponse('silence')
     throw new NoResponse('close', `a Produce with acks 0 was refused with code ${failed.errorCode}`)
   },
@@ -103,7 +103,7 @@ function refused(errorCode: number, errorMessage: string): ProduceRefusal {
 }
 
 /** Every partition that was asked for, in the order of the question. */
-function responded(
+function responseTo(
   { topics }: ProduceQuestion,
   respond: (place: string) => ProduceRefusal,
 ): { readonly topics: ResponseOfTopic[] } {
