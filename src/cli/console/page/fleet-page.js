@@ -53,10 +53,10 @@ export class FleetPage {
     this.#filter.oninput = () => {
       const filtered = { ...query, contains: this.#filter.value, after: '' }
       history.replaceState(undefined, '', linkToFleet(filtered))
-      void this.#follow(filtered, typingMs)
+      void this.#poll(filtered, typingMs)
     }
     draw({ summary: 'Reading …', columns: [], rows: [] })
-    void this.#follow(query, 0)
+    void this.#poll(query, 0)
   }
 
   /**
@@ -65,14 +65,14 @@ export class FleetPage {
    */
   leasesExpired(roles) {
     const query = this.#query
-    if (query !== undefined && roles.some((role) => role.startsWith(`${query.fleet}/`))) void this.#follow(query, 0)
+    if (query !== undefined && roles.some((role) => role.startsWith(`${query.fleet}/`))) void this.#poll(query, 0)
   }
 
   /**
    * @param {Query} query
    * @param {number} firstAfterMs
    */
-  async #follow(query, firstAfterMs) {
+  async #poll(query, firstAfterMs) {
     this.#query = query
     this.#asking.abort()
     this.#asking = new AbortController()

@@ -125,13 +125,13 @@ export class Model {
   }
 
   open() {
-    this.#follow()
-    document.addEventListener('visibilitychange', () => this.#follow())
+    this.#connectWhileVisible()
+    document.addEventListener('visibilitychange', () => this.#connectWhileVisible())
     setInterval(() => this.#check(), 1_000)
   }
 
   /** Connects while the page can be seen. */
-  #follow() {
+  #connectWhileVisible() {
     if (!document.hidden) {
       if (this.#stream === undefined) this.#connect()
       return

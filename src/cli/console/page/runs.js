@@ -33,14 +33,14 @@ export function showRuns(role) {
   shown.abort()
   shown = new AbortController()
   byId('runs').hidden = true
-  if (role !== undefined) void follow(role, shown.signal)
+  if (role !== undefined) void poll(role, shown.signal)
 }
 
 /**
  * @param {string} role
  * @param {AbortSignal} signal
  */
-async function follow(role, signal) {
+async function poll(role, signal) {
   for (let last = ''; !signal.aborted; await new Promise((resolve) => setTimeout(resolve, askAgainMs))) {
     if (document.hidden) continue
     // The banner of the page shows when the console is unreachable.
