@@ -62,7 +62,7 @@ export class HeldLeases {
    * Called when a lease's row changes in the log. Aborts the held lease if the row is gone or has another epoch. In the
    * same epoch it can only shorten the lease: a process with the same owner name may have written a shorter ttl.
    */
-  trackRow(name: string, entry: StoreEntry | undefined): void {
+  applyRow(name: string, entry: StoreEntry | undefined): void {
     if (entry?.kind === 'lease' && entry.epoch === this.#holdings.get(name)?.lease.epoch) this.limit(name, endOf(entry))
     else this.#end(name, 'TERM_ENDED')
     if (entry?.kind !== 'lease' || entry.epoch !== this.#stopped.get(name)) this.#stopped.delete(name)

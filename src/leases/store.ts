@@ -75,7 +75,7 @@ export class LeaseStore implements AsyncDisposable {
     this.#held = new HeldLeases(this.#client.services.runtime)
     this.#failing = new FailingCalls(this.#client.services.runtime, this.#client.services.settings.policy.leaseMs)
     this.#user = {
-      changed: (name, entry) => this.#held.trackRow(name, entry),
+      changed: (name, entry) => this.#held.applyRow(name, entry),
       ended: (error) => this.#held.endAll(error),
     }
     this.#tables = Tables.attach(this.#client.services, this.#user)

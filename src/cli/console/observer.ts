@@ -77,8 +77,8 @@ export class ConsoleObserver {
     this.#openPages += 1
     const isOld = this.#runtime.monotonicNow() - this.#listedAt > silenceMs
     if (isOld && this.#cluster.state === 'reachable') {
-      this.#trackCluster({ state: 'starting', heardAt: this.#cluster.heardAt })
-      this.#registry.trackSilence()
+      this.#setCluster({ state: 'starting', heardAt: this.#cluster.heardAt })
+      this.#registry.outdateExpired()
     }
     this.#pageOpened.notify()
     return () => {
@@ -106,7 +106,7 @@ export class ConsoleObserver {
       } catch (error) {
         if (this.#signal.aborted || isCoordinationError(error, 'CLOSED')) return
         this.#watchProblem = thrownMessage(error)
-        this.#trackAway(this.#watchProblem)
+        this.#setAway(this.#watchProblem)
         await this.#pause(watchAgainMs)
       }
     }
@@ -125,27 +125,27 @@ export class ConsoleObserver {
 
   async #list(): Promise<void> {
     const askedAt = this.#runtime.monotonicNow()
-    const silence = this.#runtime.setTimer(silenceMs, () => this.#trackAway(`no answer for ${silenceMs / 1_000} s`))
+    const silence = this.#runtime.setTimer(silenceMs, () => this.#setAway(`no answer for ${silenceMs / 1_000} s`))
     try {
       const statuses = await this.#client.roles({ signal: this.#signal, timeoutMs: longestListMs })
       this.#registry.putListed(statuses, askedAt)
       this.#listedAt = this.#runtime.monotonicNow()
-      if (this.#watchProblem === undefined) this.#trackCluster({ state: 'reachable', heardAt: this.#runtime.wallNow() })
+      if (this.#watchProblem === undefined) this.#setCluster({ state: 'reachable', heardAt: this.#runtime.wallNow() })
       silence.cancel()
       await this.#fleets.refresh(this.#registry.statuses(), { signal: this.#signal, timeoutMs: silenceMs })
     } catch (error) {
-      if (!this.#signal.aborted) this.#trackAway(thrownMessage(error))
+      if (!this.#signal.aborted) this.#setAway(thrownMessage(error))
     } finally {
       silence.cancel()
     }
   }
 
-  #trackAway(problem: string): void {
-    this.#registry.trackSilence()
-    this.#trackCluster({ state: 'away', heardAt: this.#cluster.heardAt, problem: inShellWords(problem) })
+  #setAway(problem: string): void {
+    this.#registry.outdateExpired()
+    this.#setCluster({ state: 'away', heardAt: this.#cluster.heardAt, problem: inShellWords(problem) })
   }
 
-  #trackCluster(cluster: ClusterView): void {
+  #setCluster(cluster: ClusterView): void {
     this.#cluster = cluster
     this.#clusterChanged()
   }

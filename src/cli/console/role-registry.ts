@@ -100,7 +100,7 @@ export class RoleRegistry {
   }
 
   /** Call it while the cluster is silent. A role whose lease has run out becomes outdated: it may have a new holder. */
-  trackSilence(): void {
+  outdateExpired(): void {
     const now = this.#runtime.monotonicNow()
     for (const [role, entry] of this.#entries) {
       if (entry.view.isOutdated || now - entry.view.putAt < leaseLeftMs(entry.view.status)) continue

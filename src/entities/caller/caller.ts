@@ -398,7 +398,7 @@ export class Caller {
   /** Asks the owner why the call has no outcome. No owner runs this request, and one of 0.7.0 sets neither flag. */
   #probe(call: WaitingCall, inner: InnerCall): Flight {
     const [owner, hop] = [this.#endpoint.ownerOf(this.#fleet), this.#internals.router.hopTo(call.entity)]
-    const track = (found: Obstacle, hasNoOwner = hop === undefined && !owner?.serves(call.entity)): void => {
+    const trackObstacle = (found: Obstacle, hasNoOwner = hop === undefined && !owner?.serves(call.entity)): void => {
       const now = this.#client.services.runtime.monotonicNow()
       const since = found === 'outage' ? (inner.outage?.since ?? now) : undefined
       inner.outage = { since, longestMs: Math.max(inner.outage?.longestMs ?? 0, now - (since ?? now)), hasNoOwner }
@@ -407,17 +407,17 @@ export class Caller {
     }
     const reply: RemoteAttempt['reply'] = (ended, clock) => {
       const isThere = call.attempt?.isSent === true || call.state.why.startsWith(stillQueued)
-      if (clock === undefined) track('outage', true)
-      else if (ended === undefined || ended instanceof Error || ended.isDown) track('outage')
-      else track(ended.isBusy && isThere ? 'slow' : 'other')
+      if (clock === undefined) trackObstacle('outage', true)
+      else if (ended === undefined || ended instanceof Error || ended.isDown) trackObstacle('outage')
+      else trackObstacle(ended.isBusy && isThere ? 'slow' : 'other')
     }
-    if (inner.isProbing) track('outage')
+    if (inner.isProbing) trackObstacle('outage')
     inner.isProbing = true
     const request = { ...requestOf(call), input: undefined, deadline: expired }
     const flight: Flight = { isSent: false, cancel: undefined }
     if (hop !== undefined) this.#members.send({ hop, request, flight, reply, silent: () => undefined })
     else if (owner !== undefined) owner.begin(request, (ended) => reply(ended, owner), false)
-    else track('outage')
+    else trackObstacle('outage')
     return flight
   }
 

@@ -116,7 +116,7 @@ export class IdSweeper {
     const beganAt = runtime.monotonicNow()
     const deadline = { expiresAt: beganAt + settings.timeoutMs, signal }
     const failures: { readonly entity: EntityName; readonly error: unknown }[] = []
-    const noteFor =
+    const recordFailureOf =
       ({ place }: ExpiryCandidate | Deletion) =>
       (error: unknown) =>
         failures.push({ entity: place.entity, error })
@@ -128,9 +128,10 @@ export class IdSweeper {
       const records = await withinTime(runtime, deletionOf(this.#options, candidate, deadline), deadline)
       if (records.length > 0) deletions.push({ place, records })
     }
-    await Promise.all(candidates.map((candidate) => read(candidate).catch(noteFor(candidate))))
+    await Promise.all(candidates.map((candidate) => read(candidate).catch(recordFailureOf(candidate))))
     for (const group of splitBySize(deletions, maxWriteBytes, bytesOf)) {
-      if (!signal.aborted && store.ended === undefined) await this.#write(group, vacant).catch(noteFor(group[0]))
+      if (!signal.aborted && store.ended === undefined)
+        await this.#write(group, vacant).catch(recordFailureOf(group[0]))
     }
     vacant.close()
     this.#failures = failures.length === 0 ? 0 : this.#failures + 1

@@ -59,7 +59,7 @@ export class DeadLetters {
     return { topic: this.#topic, messages: [letter] }
   }
 
-  trackWritten({ record: { topic, partition, offset }, error, isGuess }: BadRecord): void {
+  reportWritten({ record: { topic, partition, offset }, error, isGuess }: BadRecord): void {
     this.#measure(1)
     const advice = isGuess && ++this.#guesses === 1 ? `. The feed only guessed that it is bad. ${markingAdvice}` : ''
     if (!Number.isInteger(Math.log2(++this.#count)) && advice === '') return

@@ -122,7 +122,7 @@ export class FeedWriter {
     }
     const send = (): Promise<unknown> => this.#shard.send(records, { offsets })
     const report = (): void => {
-      for (const result of results) if ('error' in result) letters?.trackWritten(result)
+      for (const result of results) if ('error' in result) letters?.reportWritten(result)
     }
     try {
       await (count === 0 ? send() : backpressure.admit(topic, count, this.#shard.signal, send))

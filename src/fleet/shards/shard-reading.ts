@@ -24,7 +24,7 @@ export class ShardReading {
   }
 
   /** A mismatch is reported while this member owns the shard. @throws `CONFIG` instead, with `mustFit`. */
-  trackCount({ name, signal }: Ownership, topic: string, partitions: number, shards: number, mustFit: boolean): void {
+  checkCount({ name, signal }: Ownership, topic: string, partitions: number, shards: number, mustFit: boolean): void {
     if (partitions === shards) {
       this.#mismatches.delete(`${name} ${topic}`)
       return

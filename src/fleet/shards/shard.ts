@@ -104,7 +104,7 @@ export function openShard(term: ShardTerm): OpenShard {
     sendsSettled: () => commits.settled(),
     shards: term.growsWithTopic ? undefined : shards,
     counted: (topic, partitions, mustFit) => {
-      if (!term.growsWithTopic) reading.trackCount(ownership, topic, partitions, shards, mustFit)
+      if (!term.growsWithTopic) reading.checkCount(ownership, topic, partitions, shards, mustFit)
     },
     writer: {
       name,

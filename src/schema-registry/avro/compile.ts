@@ -56,7 +56,7 @@ function typeHookOf(avsc: Avsc, given: AvroOptions, names: AvroNames): NonNullab
     const ofUser = given.typeHook?.(schema, options)
     if (ofUser) return ofUser
     if (typeof schema === 'string') return namedType(schema, options)
-    if (Array.isArray(schema)) trackNumbers(schema, options)
+    if (Array.isArray(schema)) collectBesideNumbers(schema, options)
     if (!isObject(schema)) return undefined
     // A logical type asks again with the same schema, for its underlying type.
     if (isLogical(schema, options) && !logical.has(schema)) return void logical.add(schema)
@@ -86,7 +86,7 @@ function typeHookOf(avsc: Avsc, given: AvroOptions, names: AvroNames): NonNullab
       : undefined
   }
 
-  function trackNumbers(branches: readonly unknown[], options: AvroOptions): void {
+  function collectBesideNumbers(branches: readonly unknown[], options: AvroOptions): void {
     const kinds = branches.map((branch) => (isObject(branch) && !isLogical(branch, options) ? branch.type : branch))
     if (!kinds.some((kind) => kind === 'int' || kind === 'float' || kind === 'double')) return
     for (const branch of branches) if (isObject(branch)) besideNumbers.add(branch)

@@ -86,7 +86,7 @@ describe('the book of roles', () => {
   test('knows after a silence that a role which no list names is still vacant', async () => {
     const { runtime, book, list, tell } = world()
     tell({ state: 'vacant' })
-    book.trackSilence()
+    book.outdateExpired()
     expect(book.view('orders')?.isOutdated).toBe(true)
     await runtime.advance(1)
     list()
