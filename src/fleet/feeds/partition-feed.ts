@@ -91,10 +91,10 @@ export class PartitionFeed {
 
   async #await(record: FedRecord, result: PromiseLike<FedMessages>): Promise<Failure | undefined> {
     try {
-      const yielded = this.#context.budget.yieldToEventLoop()
+      const tick = this.#context.budget.yieldToEventLoop()
       const output = (await withSignal(Promise.resolve(result), this.#shard.signal)) ?? []
       if (countOf(output) > 0) this.#writer.add({ record, output })
-      return void this.#context.probes.track(record, this.#successOf(output, yielded))
+      return void this.#context.probes.track(record, this.#successOf(output, tick))
     } catch (error) {
       this.#shard.signal.throwIfAborted()
       return { error, fault: faultOf(error, record) }
@@ -141,9 +141,9 @@ export class PartitionFeed {
     const { toMessages, budget } = this.#context
     while (!budget.admits(true)) await budget.yieldToEventLoop()
     try {
-      const [result, yielded] = [toMessages(record), budget.yieldToEventLoop()]
+      const [result, tick] = [toMessages(record), budget.yieldToEventLoop()]
       const output = isThenable(result) ? await withSignal(Promise.resolve(result), this.#shard.signal) : undefined
-      return this.#successOf(output, yielded)
+      return this.#successOf(output, tick)
     } catch {
       this.#shard.signal.throwIfAborted()
       return 'failed'
@@ -151,8 +151,8 @@ export class PartitionFeed {
   }
 
   /** `tick` identifies the tick of the event loop in which the function was called. */
-  #successOf(output: FedMessages, yielded: Promise<void>): Success {
-    if (yielded !== this.#context.budget.yieldToEventLoop()) return 'waited'
+  #successOf(output: FedMessages, tick: Promise<void>): Success {
+    if (tick !== this.#context.budget.yieldToEventLoop()) return 'waited'
     return countOf(output) > 0 ? 'instant' : 'skipped'
   }
 
