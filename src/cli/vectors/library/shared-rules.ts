@@ -78,15 +78,15 @@ export type FoldOutcome = Pick<FoldVector, 'lease' | 'roster'>
  */
 export function ourFold(vector: FoldVector): FoldOutcome {
   const role = parseRole(vector.role)
-  const pairs = new Map<string, FencingToken>()
+  const tokens = new Map<string, FencingToken>()
   const named = new Set<bigint>()
   const records = vector.records.map(({ offset, key, value }): LogRecord => {
     const bytes = value === null ? null : unhex(value)
     const decoded = decodeKey(unhex(key))
     if (decoded.kind === 'registration') return recordOf(BigInt(offset), unhex(key), bytes)
-    if (!isTombstone(bytes)) pairs.set(decoded.role, decodeLease(bytes).token)
+    if (!isTombstone(bytes)) tokens.set(decoded.role, decodeLease(bytes).token)
     // Whoever resigns does it under the token that it holds.
-    const writer = pairs.get(decoded.role) ?? FencingToken.of(0n, 0)
+    const writer = tokens.get(decoded.role) ?? FencingToken.of(0n, 0)
     named.add(writer.producerId)
     return { ...recordOf(BigInt(offset), unhex(key), bytes), transactional: true, ...idAndEpochOf(writer) }
   })
