@@ -21,7 +21,7 @@ export interface Site {
 
 /** Thrown when a request gets no response, or when its connection is to be closed. */
 export class NoResponse extends Error {
-  override readonly name = 'NoAnswer'
+  override readonly name = 'NoResponse'
   readonly kind: 'silence' | 'close'
   /** Why the connection is closed, for the log. */
   readonly reason: string | undefined
