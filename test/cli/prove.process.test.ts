@@ -194,7 +194,7 @@ const broken: readonly (readonly [string, Fault, string, string])[] = [
     'after another producer bumped it',
   ],
   [
-    'raises the epoch at a mint that it refuses',
+    'raises the epoch at a bump that it refuses',
     conditionalBumps((request, isCurrent, serve) =>
       isCurrent ? undefined : serve({ ...request, ...plain }).then(() => respond(refusalOf(request, 90))),
     ),

@@ -20,7 +20,7 @@ function lookup(pair: string, state: string): Lookup {
 const table: readonly [string, string, readonly ReadRecord[], string, string, number, Authority][] = [
   ['our healthy leader', '100:5', ours, '100:5', 'CompleteCommit', 2, 'current'],
   ['our leader in a transaction', '100:5', ours, '100:5', 'Ongoing', 2, 'current'],
-  ['our leader, fenced by a mint', '100:5', ours, '100:6', 'Empty', 2, 'superseded'],
+  ['our leader, fenced by an epoch bump', '100:5', ours, '100:6', 'Empty', 2, 'superseded'],
   ['our leader, sealed', '100:5', ours, '100:6', 'Empty', 2, 'superseded'],
   ['our leader, aborted by the broker', '100:5', ours, '100:6', 'CompleteAbort', 2, 'superseded'],
   ['our leader, another id', '100:5', ours, '200:0', 'Empty', 2, 'superseded'],
@@ -29,7 +29,7 @@ const table: readonly [string, string, readonly ReadRecord[], string, string, nu
   ["a port's leader between produce and commit", '100:5', port, '100:8', 'Ongoing', 2, 'current'],
   ["a port's leader with other commits since, or fenced", '100:5', port, '100:10', 'CompleteCommit', 2, 'unknown'],
   ["a port's leader whose id rotated, or fenced", '100:5', port, '200:0', 'CompleteCommit', 2, 'unknown'],
-  ["a port's lease, and a mint nobody used", '100:5', port, '100:9', 'Empty', 2, 'unknown'],
+  ["a port's lease, and an epoch bump nobody used", '100:5', port, '100:9', 'Empty', 2, 'unknown'],
   [
     "a port's leader below version 2",
     '100:5',
@@ -54,10 +54,10 @@ const table: readonly [string, string, readonly ReadRecord[], string, string, nu
   ['the sealed pair after a resignation', '100:6', resigned, '100:6', 'CompleteCommit', 2, 'unknown'],
   ['an old token under an id that is gone', '100:5', otherId, '200:0', 'CompleteCommit', 2, 'superseded'],
   ['an old token of a greater id', '300:5', otherId, '200:0', 'CompleteCommit', 2, 'superseded'],
-  ['a token that was never minted', '100:99', ours, '100:5', 'CompleteCommit', 2, 'unknown'],
-  ['a mint that has not led yet', '100:6', ours, '100:6', 'Empty', 2, 'unknown'],
-  ['a mint that has not led yet, version 0', '100:6', ours, '100:6', 'Empty', 0, 'unknown'],
-  ['a token that was never minted, version 0', '100:99', ours, '100:5', 'CompleteCommit', 0, 'unknown'],
+  ['a token that was never issued', '100:99', ours, '100:5', 'CompleteCommit', 2, 'unknown'],
+  ['an epoch bump that has not led yet', '100:6', ours, '100:6', 'Empty', 2, 'unknown'],
+  ['an epoch bump that has not led yet, version 0', '100:6', ours, '100:6', 'Empty', 0, 'unknown'],
+  ['a token that was never issued, version 0', '100:99', ours, '100:5', 'CompleteCommit', 0, 'unknown'],
   ['an old token with an empty log, version 0', '100:3', [], '100:5', 'CompleteCommit', 0, 'superseded'],
   ['a token whose commits the log does not show, version 2', '100:3', [], '100:4', 'CompleteCommit', 2, 'unknown'],
   [

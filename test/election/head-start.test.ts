@@ -29,6 +29,6 @@ it.each([
   [undefined, 0, true],
   ['Ongoing', 0, false],
   ['CompleteCommit', 0, false],
-])('a former leader overtakes a stranger in state %s after %i own mints: %s', (state, ownBumps, may) => {
+])('a former leader overtakes a stranger in state %s after %i own bumps: %s', (state, ownBumps, may) => {
   expect(mayOvertake(state, ownBumps)).toBe(may)
 })

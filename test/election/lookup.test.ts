@@ -6,7 +6,7 @@ import { fold, incarnation, lease, leaseTombstone, token, unreadableLease } from
 
 const of = incarnation('a', 1)
 const ours = [lease(10, { token: '100:5', of, at: 0 })]
-// Of a client on transaction version 2: minted 100:5, its commits raised the header to 8.
+// Of a client on transaction version 2: it was given 100:5, its commits raised the header to 8.
 const port = [lease(10, { token: '100:5', header: '100:8', at: 0 })]
 const resigned = [...ours, leaseTombstone(20, { header: '100:6', of })]
 const resignedPort = [...port, leaseTombstone(20, { header: '100:9' })]
@@ -24,7 +24,7 @@ function judged(records: readonly ReadRecord[], seen: Lookup, transactionVersion
 const table: readonly [string, readonly ReadRecord[], string, string, number, LookupVerdict][] = [
   ['our lease, equal', ours, '100:5', 'CompleteCommit', 2, 'bump'],
   ['our lease, equal, holder dead inside a transaction', ours, '100:5', 'Ongoing', 2, 'bump'],
-  ['our lease, one above and idle: somebody minted', ours, '100:6', 'Empty', 2, 'stranger'],
+  ['our lease, one above and idle: somebody bumped the epoch', ours, '100:6', 'Empty', 2, 'stranger'],
   ['our lease, one above and committing: a rival', ours, '100:6', 'CompleteCommit', 2, 'stranger'],
   ["our lease, one above: the broker's own abort", ours, '100:6', 'CompleteAbort', 2, 'bump'],
   ['our lease, two above after an abort', ours, '100:7', 'CompleteAbort', 2, 'stranger'],
@@ -36,7 +36,7 @@ const table: readonly [string, readonly ReadRecord[], string, string, number, Lo
   ["a port's lease on version 2, its header", port, '100:8', 'Ongoing', 2, 'bump'],
   ["a port's lease on version 2, own commit", port, '100:9', 'CompleteCommit', 2, 'bump'],
   ["a port's lease on version 2, died in its next transaction", port, '100:9', 'Ongoing', 2, 'bump'],
-  ["a port's lease on version 2, minted and not used", port, '100:9', 'Empty', 2, 'stranger'],
+  ["a port's lease on version 2, bumped and not used", port, '100:9', 'Empty', 2, 'stranger'],
   ["a port's lease on version 2, aborted one above", port, '100:9', 'CompleteAbort', 2, 'bump'],
   ["a port's lease on version 2, aborted two above", port, '100:10', 'CompleteAbort', 2, 'bump'],
   ["a port's lease on version 2, aborted three above", port, '100:11', 'CompleteAbort', 2, 'stranger'],
@@ -45,15 +45,15 @@ const table: readonly [string, readonly ReadRecord[], string, string, number, Lo
   ["a port's lease on version 0, the claim", [lease(10, { token: '100:5' })], '100:5', 'CompleteCommit', 0, 'bump'],
   ["a port's lease on version 0, one above", [lease(10, { token: '100:5' })], '100:6', 'CompleteCommit', 0, 'stranger'],
   ['our tombstone, the sealed pair', resigned, '100:6', 'CompleteCommit', 2, 'bump'],
-  ['our tombstone, a rival minted', resigned, '100:7', 'Empty', 2, 'stranger'],
+  ['our tombstone, a rival bumped the epoch', resigned, '100:7', 'Empty', 2, 'stranger'],
   ['our tombstone, a rival committed', resigned, '100:8', 'CompleteCommit', 2, 'stranger'],
   ["a port's tombstone, its own commit", resignedPort, '100:10', 'CompleteCommit', 2, 'bump'],
-  ["a port's tombstone, a rival minted", resignedPort, '100:10', 'Empty', 2, 'stranger'],
+  ["a port's tombstone, a rival bumped the epoch", resignedPort, '100:10', 'Empty', 2, 'stranger'],
   ['an unreadable lease, its header', [unreadableLease(10, { header: '100:8' })], '100:8', 'CompleteCommit', 2, 'bump'],
   ['an unreadable lease, own commit', [unreadableLease(10, { header: '100:8' })], '100:9', 'CompleteCommit', 2, 'bump'],
   ['nothing known, resigned long ago', nothing, '100:5', 'CompleteCommit', 2, 'bump'],
   ['nothing known, aborted long ago', nothing, '100:5', 'CompleteAbort', 2, 'bump'],
-  ['nothing known, minted and not used', nothing, '100:5', 'Empty', 2, 'stranger'],
+  ['nothing known, bumped and not used', nothing, '100:5', 'Empty', 2, 'stranger'],
   ['nothing known, a first lease in flight', nothing, '100:5', 'Ongoing', 2, 'stranger'],
   ['nothing known, a first lease being committed', nothing, '100:5', 'PrepareCommit', 2, 'repeat-lookup'],
   ['our lease, the same epoch of another id', ours, '200:5', 'Empty', 2, 'stranger'],
@@ -71,7 +71,7 @@ describe('needsSecondBump', () => {
     ['after our resignation', resigned, lookup('100:6', 'CompleteCommit'), '100:7', false],
     ['of a role that the coordinator did not know', nothing, unknown, '200:0', false],
     [
-      'after our lease, where somebody minted between look and mint',
+      'after our lease, where somebody bumped the epoch between look and bump',
       ours,
       lookup('100:5', 'CompleteCommit'),
       '100:7',
@@ -80,7 +80,7 @@ describe('needsSecondBump', () => {
     ['after our lease, where the producer id was used up', ours, lookup('100:5', 'CompleteCommit'), '200:0', true],
     ['over a stranger that never led', ours, lookup('100:6', 'Empty'), '100:7', true],
     ['after a resignation and a stranger', resigned, lookup('100:7', 'CompleteCommit'), '100:8', true],
-    ['of an unknown role that somebody minted first', nothing, unknown, '200:1', true],
+    ['of an unknown role whose epoch somebody bumped first', nothing, unknown, '200:1', true],
     ['of a role whose records are compacted away', nothing, lookup('100:5', 'CompleteCommit'), '100:6', true],
     ["after a port's lease", port, lookup('100:8', 'CompleteCommit'), '100:9', true],
     ["after a port's tombstone", resignedPort, lookup('100:9', 'CompleteCommit'), '100:10', true],
@@ -104,7 +104,7 @@ describe('judgeLook', () => {
     expect(judged(records, lookup(pair, state), transactionVersion)).toBe(expected)
   })
 
-  it('with an id unknown to the coordinator: mint unless a lease is live', () => {
+  it('with an id unknown to the coordinator: bump unless a lease is live', () => {
     const unknown: Lookup = { ...lookup('0:0', 'Dead'), found: false, producerId: -1n, producerEpoch: -1 }
     expect(judged(nothing, unknown, 2)).toBe('bump')
     expect(judged(resigned, unknown, 2)).toBe('bump')
@@ -158,6 +158,6 @@ describe('looksFresh (I10, fresh knowledge)', () => {
   )
 })
 
-it('mints twice if the next epoch is of another producer id', () => {
+it('bumps the epoch twice if the next epoch is of another producer id', () => {
   expect(needsSecondBump(fold(ours).lease, lookup('200:5', 'Empty'), token('200:6'))).toBe(true)
 })

@@ -183,7 +183,7 @@ describe('what counts as a lease (I7, proven lease)', () => {
 describe('candidates', () => {
   const lookup = (producerId: bigint, sentAt: number) => ({ found: true, producerId, sentAt })
 
-  it('are the first lease of an empty state, until an own mint or a lookup names them', () => {
+  it('are the first lease of an empty state, until an own epoch bump or a lookup names them', () => {
     const state = fold([lease(10, { token: '100:5' })], [])
     expect(state.lease).toBeUndefined()
     expect(needsLookup(state)).toBe(true)
@@ -273,7 +273,7 @@ describe('candidates', () => {
   })
 
   it('of a rotated id count once the look names the new id, the claim standing for itself', () => {
-    // Another port's leader after 32,766 commits: the lease still claims the minted pair.
+    // Another port's leader after 32,766 commits: the lease still claims the issued pair.
     const state = applyLookup(fold([lease(10, { token: '100:5', header: '200:3' })], []), lookup(200n, 50)).state
     expect(entryOf(state, 'lease')).toMatchObject({ offset: 10n, header: { producerId: 200n, producerEpoch: 3 } })
     const live = fold([lease(10, { token: '100:5' }), lease(20, { token: '100:5', header: '200:3' })], [100n])

@@ -41,7 +41,7 @@ function run(steps: readonly Step[]): void {
 }
 
 describe('judgeStranger', () => {
-  it('mints after the pair stood for a second and is still there', () => {
+  it('bumps after the pair stood for a second and is still there', () => {
     run([
       { at: 10_000, expected: ['wait', 11_002] },
       { at: 11_002, expected: ['wait', 11_004] },
@@ -85,7 +85,7 @@ describe('judgeStranger', () => {
     ])
   })
 
-  it('mints anyway one lease length past the slot, against a port that mints for ever without a lease', () => {
+  it('bumps anyway one lease length past the slot, against a port that bumps for ever without a lease', () => {
     const lookups = Array.from({ length: 30 }, (_, index): Step => {
       const at = 10_000 + index * 1000
       return { at, idAndEpoch: `100:${10 + index}`, expected: ['wait', Math.min(at + 1002, 40_002)] }

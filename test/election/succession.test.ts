@@ -98,7 +98,7 @@ describe('rule 2: live leases', () => {
     )
   })
 
-  it('of a token that this process minted and lost otherwise than by resigning: challenge at once', () => {
+  it('of a token that this process was given and lost otherwise than by resigning: challenge at once', () => {
     const state = fold([regA, regB, leaseOfA])
     const ended = self('a', a, receipt(1, 1000), { endedTokens: [token('100:5')] })
     expect(evaluate(state, ended, 12_000, policy)).toEqual(challenge('ended-token', 10_000))

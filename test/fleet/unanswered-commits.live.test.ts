@@ -1,4 +1,4 @@
-/** What a caller of an entity's `send` is told when the answer to a commit is lost and somebody else mints the member's token meanwhile. */
+/** What a caller of an entity's `send` is told when the answer to a commit is lost and somebody else bumps the member's epoch meanwhile. */
 import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'

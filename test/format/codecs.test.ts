@@ -194,7 +194,7 @@ describe('encoders refuse what no decoder would read', () => {
       'deadline',
     ],
     [
-      'a token never minted',
+      'a token never issued',
       () => encodeLease({ member: aMember, token: FencingToken.NO_EPOCH, grantedAt: 0n, deadline: 0n }),
       'token',
     ],

@@ -107,7 +107,7 @@ describe('the text of a token', () => {
 })
 
 describe('FencingToken.NO_EPOCH', () => {
-  it('ranks below every minted token and equals none', () => {
+  it('ranks below every issued token and equals none', () => {
     const lowest = FencingToken.of(0n, 0)
     expect(FencingToken.compare(FencingToken.NO_EPOCH, lowest)).toBe(-1)
     expect(lowest.supersedes(FencingToken.NO_EPOCH)).toBe(true)

@@ -58,7 +58,7 @@ describeOnClusters('notes and jobs', (cluster) => {
     await using other = new CoordinationClient({ kafka, topic })
     const first = await client.acquire(role)
     await first.note(text)
-    // A bare mint leaves no record from which the leader could learn of it.
+    // A bare epoch bump leaves no record from which the leader could learn of it.
     const producer = kafka.producer({ transactionalId: role })
     await producer.connect()
     await producer.transaction()

@@ -1,11 +1,11 @@
 /**
- * Mints by hand, thousands of them, to bring a transactional id near the end of its epochs.
+ * Bumps the epoch by hand, thousands of times, to bring a transactional id near the end of its epochs.
  *
  * Plain InitProducerId requests on one connection, many in flight together; the broker takes them one by one. It shares nothing with src.
  */
 import { WireConnection, WireWriter } from './wire.js'
 
-/** The last epoch that a mint hands out under a producer id; the next one is epoch 0 of another id. */
+/** The last epoch that a bump hands out under a producer id; the next one is epoch 0 of another id. */
 export const lastEpoch = 32_766
 
 export interface BumpedEpoch {
@@ -15,7 +15,7 @@ export interface BumpedEpoch {
 
 const inFlight = 200
 
-/** Mints once, at the coordinator. */
+/** Bumps the epoch once, at the coordinator. */
 export async function bumpOnce(coordinator: WireConnection, transactionalId: string): Promise<BumpedEpoch> {
   const body = new WireWriter().compactString(transactionalId).int32(60_000).int64(-1n).int16(-1).tags().toBuffer()
   for (;;) {
@@ -28,7 +28,7 @@ export async function bumpOnce(coordinator: WireConnection, transactionalId: str
   }
 }
 
-/** Mints at `address` until the newest pair has the epoch `until`, and answers that pair. */
+/** Bumps the epoch at `address` until it is `until`, and returns it with its producer id. */
 export async function bumpUntil(address: string, transactionalId: string, until: number): Promise<BumpedEpoch> {
   const connection = await WireConnection.open(address)
   try {

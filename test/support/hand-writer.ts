@@ -52,7 +52,7 @@ export function registrationRecord(role: string, member: string, birth?: bigint)
   }
 }
 
-/** A producer of one transactional id that has minted, and writes to partition 0 of topics. Close it. */
+/** A producer of one transactional id that has bumped its epoch, and writes to partition 0 of topics. Close it. */
 export class HandWriter {
   readonly wire: HandMade
   readonly idAndEpoch: ProducerIdAndEpoch
@@ -63,7 +63,7 @@ export class HandWriter {
     this.idAndEpoch = idAndEpoch
   }
 
-  /** Mints the id, by which whoever used it is deposed. */
+  /** Bumps the id's epoch, which fences whoever used it. */
   static async open(bootstrap: readonly string[], transactionalId: string): Promise<HandWriter> {
     const wire = await HandMade.open(bootstrap, transactionalId)
     const { errorCode, ...idAndEpoch } = await untilIdle(() => wire.bump())

@@ -1,6 +1,6 @@
 /**
- * Asks a role's transaction coordinator by hand, so that mints are counted from what the broker knows and not from what the library
- * says of itself; and mints by hand, as a stranger.
+ * Asks a role's transaction coordinator by hand, so that epoch bumps are counted from what the broker knows and not from what the library
+ * says of itself; and bumps the epoch by hand, as a stranger.
  *
  * It shares nothing with src.
  */
@@ -28,7 +28,7 @@ export async function describeRoles(bootstrap: readonly string[], transactionalI
 }
 
 /**
- * As `look`, but waits until the markers of the last transaction are written. EndTxn is answered earlier, and a mint is refused with 51
+ * As `look`, but waits until the markers of the last transaction are written. EndTxn is answered earlier, and an epoch bump is refused with 51
  * until then.
  */
 export async function lookWhenFinished(

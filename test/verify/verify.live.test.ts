@@ -525,5 +525,5 @@ describeWithOwnKafka('verify on a cluster with log-in', withRights, (cluster) =>
   })
 })
 
-/** A token that was minted by nobody, for a lease that nobody will count. */
+/** A token that was issued by nobody, for a lease that nobody will count. */
 const nobodysIdAndEpoch = { producerId: 1n, producerEpoch: 1 }

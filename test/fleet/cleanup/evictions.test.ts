@@ -53,7 +53,7 @@ test('the first member that is back after a long outage gives the others time to
   expect(evictions()).toBe(1)
 })
 
-test('a member that comes back while the mint of its eviction is on its way keeps its entities', async () => {
+test('a member that comes back while the epoch bump of its eviction is on its way keeps its entities', async () => {
   const [back] = [await joinWatched('a'), await joinWatched('b')]
   const bump = cluster.rule({ api: 'InitProducerId', when: isOf('a') }, { do: 'delay', ms: 4_000 })
   back.link.cut()
@@ -69,14 +69,14 @@ test('an eviction that another process fences is repeated without a warning', as
   dead.link.cut()
   const commit = cluster.rule({ api: 'EndTxn', when: isOf('a') }, { do: 'delay', ms: 1_000 })
   await clock.settle(commit.hit())
-  // The mint fences the open transaction, and is told to wait for its abort.
+  // The epoch bump fences the open transaction, and is told to wait for its abort.
   await expect(clock.settle(cluster.mint('tenants/a'))).rejects.toThrow('51')
   await clock.advance(2 * leaseMs)
   expect(evictions()).toBe(1)
   expect(evictor.warnings).toEqual([])
 })
 
-test('an eviction that cannot mint does not hold up a member that leaves', async () => {
+test('an eviction that cannot bump the epoch does not hold up a member that leaves', async () => {
   const [dead, leaver] = [await joinWatched('a'), await joinWatched('b')]
   await leaver.entity.close()
   dead.link.cut()

@@ -31,7 +31,7 @@ test.each(['dead', 'living'])('that of a %s member is aborted after one lease an
   expect(a.entity.signal.aborted).toBe(state === 'dead')
 })
 
-test('that of another id is reported once, and its id is not minted', async () => {
+test('that of another id is reported once, and its epoch is not bumped', async () => {
   const { entity, warnings } = await joinWatched('a')
   const idAndEpoch = await cluster.mint('tenants-2/a')
   hang('tenants-2/a')

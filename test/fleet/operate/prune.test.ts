@@ -115,14 +115,14 @@ test('fences a member that it removes, so a write that was on its way is not com
   expect(values()).toEqual([])
 })
 
-test('removes a member although another process mints during the first attempt', async () => {
+test('removes a member although another process bumps the epoch during the first attempt', async () => {
   const dead = await join('a', ['x'])
   dead.link.cut()
   await clock.advance(leaseMs)
   const commit = cluster.rule({ api: 'EndTxn', when: isOf('tenants/a') }, { do: 'delay', ms: 1_000 })
   const pruning = operatorOf().prune()
   await clock.settle(commit.hit())
-  // The mint fences the open transaction, and is told to wait for its abort.
+  // The epoch bump fences the open transaction, and is told to wait for its abort.
   await expect(clock.settle(cluster.mint('tenants/a'))).rejects.toThrow('51')
   expect(await words(pruning)).toEqual(['entity x', 'member a'])
 })

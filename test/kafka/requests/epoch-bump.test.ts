@@ -1,4 +1,4 @@
-/** Looks, mints and seals: one at a time on their channel, a plain mint never twice, seals first. */
+/** Lookups, epoch bumps and seals: one at a time on their channel, a plain bump never twice, seals first. */
 import { describe, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import type { TransactionDescription } from '../../../src/kafka/requests/api-table.js'
@@ -26,7 +26,7 @@ function description(values: Partial<TransactionDescription> = {}): { transactio
   }
 }
 
-describe('a plain mint', () => {
+describe('a plain epoch bump', () => {
   test('is sent once and synchronously, with producer id and epoch -1, only if the channel is idle', async () => {
     const { connection, epochBumps } = world()
     connection.next('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })
@@ -88,7 +88,7 @@ describe('a plain mint', () => {
   })
 })
 
-describe('a mint as a compare-and-swap', () => {
+describe('an epoch bump as a compare-and-swap', () => {
   test('retries with the same expected pair until it gets the new pair', async () => {
     const { connection, coordinators, runtime } = world()
     connection.next('InitProducerId', lost, { errorCode: 51, producerId: -1n, producerEpoch: -1 })
@@ -171,7 +171,7 @@ describe('a lookup', () => {
   })
 })
 
-describe('turns on the mint channel', () => {
+describe('the lock of the channel for epoch bumps', () => {
   test('are taken one at a time, seals before challenges, each kind in order', async () => {
     const { epochBumps, runtime } = world()
     const first = await epochBumps.takeLock(role, 'challenge', deadline)
@@ -196,7 +196,7 @@ describe('turns on the mint channel', () => {
     expect(runtime.pendingTimers).toBe(0)
   })
 
-  test('run only the next waiter’s prepare callback, when the current holder mints', async () => {
+  test('run only the next waiter’s prepare callback, when the current holder bumps the epoch', async () => {
     const { connection, epochBumps, runtime } = world()
     connection.always('InitProducerId', { errorCode: 0, ...idAndEpoch })
     const prepared: string[] = []

@@ -233,7 +233,7 @@ describe('lookups of many ids', () => {
 
   test.each([
     ['lacks it', listing('other'), -1, false],
-    ['lacks it, but it has just been minted', listing(), 0, true],
+    ['lacks it, but its epoch has just been bumped', listing(), 0, true],
     ['lacks it, because it has moved', listing(), 16, undefined],
     ['has it', listing('other', role), -1, undefined],
     ['is refused', { ...listing(), errorCode: 14 }, -1, undefined],

@@ -421,7 +421,7 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
     return begun
   }
 
-  test('is aborted by one conditional mint, and not by EndTxn even if that mint is lost', async () => {
+  test('is aborted by one conditional epoch bump, and not by EndTxn even if that bump is lost', async () => {
     const { connection, runtime, transaction } = await withoutResponse()
     connection.always('DescribeTransactions', lookup(idAndEpoch.producerEpoch)).always('InitProducerId', lost)
     const ended = watched(transaction.end(false, deadline))
@@ -441,7 +441,7 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
   test.each([
     ['was not sent', { fails: 'not-idle', written: false }],
     ['was refused by a former coordinator', { errorCode: 16, producerId: -1n, producerEpoch: -1 }],
-  ] as const)('is aborted after another lookup if the mint %s', async (_, first) => {
+  ] as const)('is aborted after another lookup if the epoch bump %s', async (_, first) => {
     const { connection, runtime, transaction } = await withoutResponse()
     connection.always('DescribeTransactions', lookup(idAndEpoch.producerEpoch))
     connection.next('InitProducerId', first, { errorCode: 51, producerId: -1n, producerEpoch: -1 })
@@ -451,7 +451,7 @@ describe('a write that may still arrive (I9, unknown outcome)', () => {
     expect(connection.order.slice(-3)).toEqual(['InitProducerId', 'DescribeTransactions', 'InitProducerId'])
   })
 
-  test('does not mistake the epoch bump of its own refused mint for a takeover', async () => {
+  test('does not mistake the epoch that its own refused bump has raised for a takeover', async () => {
     const { connection, runtime, transaction } = await withoutResponse()
     connection.next(
       'DescribeTransactions',

@@ -304,7 +304,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     expect((await send(expected, 'mint')).errorCode).toBe(90)
   })
 
-  test('an onlyIfIdle mint is refused while a lookup is in flight, and succeeds right after its response', async () => {
+  test('an onlyIfIdle bump is refused while a lookup is in flight, and succeeds right after its response', async () => {
     const lookup: ApiRequest<'DescribeTransactions'> = { api: 'DescribeTransactions', transactionalIds: [role] }
     const plain: ApiRequest<'InitProducerId'> = {
       api: 'InitProducerId',

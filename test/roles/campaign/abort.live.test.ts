@@ -21,7 +21,7 @@ interface Step {
   readonly match: RequestMatch
   /** The topic is not there yet. */
   readonly newTopic?: true
-  /** It may have minted by then. */
+  /** It may have bumped the epoch by then. */
   readonly bumps?: true
 }
 
@@ -89,7 +89,7 @@ describeWithKafka('acquire aborted', { nodes: 1, transactionVersion: 2 }, (clust
         expect(performance.now() - startedAt, 'at most one lease is waited for').toBeLessThan(2 * leaseMs)
 
         if (bumps === undefined) {
-          expect(leadership.token.producerEpoch, 'nobody but the successor minted').toBe(0)
+          expect(leadership.token.producerEpoch, 'nobody but the successor bumped the epoch').toBe(0)
         }
 
         await client.close()
@@ -131,7 +131,7 @@ describeWithKafka('acquire aborted', { nodes: 1, transactionVersion: 2 }, (clust
     }
   })
 
-  test('and wanted again after it had minted: its own mint is no stranger to wait for', async () => {
+  test('and wanted again after it had bumped the epoch: its own bump is no stranger to wait for', async () => {
     const { bootstrap } = cluster()
     const role = freshName('own-mint')
     const proxy = await startFrameProxy(bootstrap)
@@ -153,7 +153,7 @@ describeWithKafka('acquire aborted', { nodes: 1, transactionVersion: 2 }, (clust
       rule.remove()
       rule.release()
       const leadership = await client.acquire(role)
-      expect(leadership.token.producerEpoch, 'one mint, then two over a pair without a lease').toBe(2)
+      expect(leadership.token.producerEpoch, 'one bump, then two over a pair without a lease').toBe(2)
       expect(outcomes).not.toContain('waiting')
     } finally {
       await client.close()

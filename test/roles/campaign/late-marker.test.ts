@@ -1,4 +1,4 @@
-/** A leader learns of its commit before the marker is in the log. A challenger that has read its lease by then must not mint (I10, fresh knowledge). */
+/** A leader learns of its commit before the marker is in the log. A challenger that has read its lease by then must not bump the epoch (I10, fresh knowledge). */
 import { describe, expect, test } from 'vitest'
 import { isCoordinationError } from '../../../src/index.js'
 import { distantKafka } from '../../support/distant-kafka.js'
@@ -8,7 +8,7 @@ const role = 'controller'
 const roundTripMs = 10
 /** Short enough that the first lookup of the challenger is still young afterwards. */
 const registrationDelayMs = 20
-/** The marker comes before the late registration, between that and the mint which could follow it, or after both. */
+/** The marker comes before the late registration, between that and the epoch bump which could follow it, or after both. */
 const markerDelaysMs = Array.from({ length: 12 }, (_, step) => 4 * step)
 
 interface Scene {

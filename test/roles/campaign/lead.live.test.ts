@@ -120,7 +120,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       )
       const first = await works.term(1)
       await bumpByHand(cluster().bootstrap, role)
-      await expect(write(first.leadership, 'after a mint')).rejects.toMatchObject({
+      await expect(write(first.leadership, 'after an epoch bump')).rejects.toMatchObject({
         code: 'FENCED',
         reason: 'external-mint',
       })
@@ -147,7 +147,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       expect(await leading).toBeUndefined()
       expect(works.maxRunning).toBe(1)
       expect(works.running).toBe(0)
-      expect(await committedValues()).not.toContain('after a mint')
+      expect(await committedValues()).not.toContain('after an epoch bump')
       await expectResigned(role)
     })
 
@@ -220,7 +220,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       tell(`lead leads again ${gapMs.toFixed(0)} ms after the end of a term by ${codeOf(leadership.signal.reason)}`)
       // A process that waits for its own lease waits for more than half of it.
       expect(gapMs, 'no lease is waited for').toBeLessThan(leaseMs / 2)
-      expect(outcomes, 'its own mint is no stranger to wait for').not.toContain('waiting')
+      expect(outcomes, 'its own bump is no stranger to wait for').not.toContain('waiting')
       return { sent, reason: leadership.signal.reason }
     }
 

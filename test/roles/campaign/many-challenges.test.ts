@@ -5,7 +5,7 @@ import { clock, cluster, freshCluster, newClient } from '../../support/memory.js
 
 // At 150 ms what was read before a turn is nearly too old for it (I10, fresh knowledge).
 test.each([20, 150])(
-  'at %d ms a role holds the next one up for two round trips: a lookup and a mint',
+  'at %d ms a role holds the next one up for two round trips: a lookup and an epoch bump',
   async (roundTripMs) => {
     freshCluster()
     const client = newClient({ kafka: distantKafka(clock, cluster, roundTripMs) })

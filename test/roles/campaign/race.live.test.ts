@@ -40,7 +40,7 @@ describeWithKafka('twelve processes on a free role', { nodes: 1, transactionVers
   })
 
   test(
-    `${count} rounds: one leads at a time, few mints, terms rise`,
+    `${count} rounds: one leads at a time, few epoch bumps, terms rise`,
     async () => {
       const { bootstrap } = cluster()
       const role = freshName('race')
@@ -90,7 +90,7 @@ describeWithKafka('twelve processes on a free role', { nodes: 1, transactionVers
       expect(new Set(writtenTerms)).toEqual(new Set(terms))
 
       tell(
-        `${count} rounds of ${processes}: ${order.length} terms, mints a round ${[...bumps].sort((a, b) => a - b).join(' ')}, ` +
+        `${count} rounds of ${processes}: ${order.length} terms, epoch bumps a round ${[...bumps].sort((a, b) => a - b).join(' ')}, ` +
           `first leads after ${firstLedMs.map((ms) => ms.toFixed(0)).join(' ')} ms`,
       )
     },
@@ -111,10 +111,11 @@ async function everybodyWaits(observer: CoordinationClient, role: string): Promi
   }
 }
 
-/** Each mint of a transactional id is one step of its epoch, which begins at 0. */
+/** Each bump adds 1 to the epoch of a transactional id, which begins at 0. */
 function bumpsBetween(before: CoordinatorView, after: CoordinatorView): number {
   if (!after.found) throw new Error('the coordinator knows no producer of the role')
   if (!before.found) return after.producerEpoch + 1
-  if (before.producerId !== after.producerId) throw new Error('the producer id was rotated: mints cannot be counted')
+  if (before.producerId !== after.producerId)
+    throw new Error('the producer id was rotated: epoch bumps cannot be counted')
   return after.producerEpoch - before.producerEpoch
 }

@@ -176,7 +176,7 @@ test("leaves a living holder alone at once although the broker's clock is behind
 test('rejects, and does not call the role taken, if a loading coordinator has opened the transaction', async () => {
   await attempt()
   const client = newClient()
-  // The open transaction times out. That bumps the epoch, which looks like the mint of a rival.
+  // The open transaction times out. That bumps the epoch, which looks like the bump of a rival.
   cluster.rule({ api: 'AddPartitionsToTxn' }, { do: 'cutAnswer' })
   cluster.rule({ api: 'AddPartitionsToTxn', times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode: 14 })
   expect(await failure(client.tryAcquire(role))).toMatchObject({ code: 'TRANSPORT' })

@@ -141,7 +141,7 @@ test.each<[Api, Fault, number]>([
   await expectRejection(newClient({ leaseMs: 3_000 }).tryAcquire(role), ms, ms + 100)
 })
 
-test('tryAcquire outlasts one lost answer to a mint, and rejects after a request timeout of them', async () => {
+test('tryAcquire outlasts one lost answer to an epoch bump, and rejects after a request timeout of them', async () => {
   cluster.rule({ api: 'InitProducerId' }, { do: 'cutAnswer' })
   expect(await clock.settle(newClient().tryAcquire('other'))).toMatchObject({ role: 'other' })
   cluster.rule({ api: 'InitProducerId', times: always }, { do: 'cutAnswer' })

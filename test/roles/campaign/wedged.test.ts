@@ -116,7 +116,7 @@ async function campaignOf(state: { current: string }) {
 const wedgeWarnings = (warnings: readonly { readonly message: string }[]): readonly string[] =>
   warnings.map(({ message }) => message).filter((message) => message.includes('commands-2'))
 
-test('a campaign warns once of a wedge, goes on, and mints when it has passed', async () => {
+test('a campaign warns once of a wedge, goes on, and bumps the epoch when it has passed', async () => {
   const state = { current: 'PrepareAbort' }
   const { runtime, connection, warnings, campaign, abort, close } = await campaignOf(state)
   connection.always('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })

@@ -88,14 +88,14 @@ async function acquireMs(given: World): Promise<number> {
 }
 
 describe('depose', () => {
-  test('of a role that nobody ever held mints nothing, and whoever comes next leads at once', async () => {
+  test('of a role that nobody ever held bumps no epoch, and whoever comes next leads at once', async () => {
     const given = world()
     expect((await outcome(given, depose(given))).state).toBe('vacant')
     expect(given.connection.of('InitProducerId')).toEqual([])
     expect(await acquireMs(given)).toBeLessThan(floorMs)
   })
 
-  test('of a role that was resigned mints nothing', async () => {
+  test('of a role that was resigned bumps no epoch', async () => {
     const given = world()
     const leadership = await outcome(given, acquire(given, 'leader'))
     await outcome(given, watched(leadership.resign()))
@@ -104,7 +104,7 @@ describe('depose', () => {
     expect(await acquireMs(given)).toBeLessThan(floorMs)
   })
 
-  test('by two operators at once, or of a role of which only a mint is there, lets the next lead at once', async () => {
+  test('by two operators at once, or of a role of which only an epoch bump is there, lets the next lead at once', async () => {
     for (const others of [2, 3, 4]) {
       const given = world()
       await outcome(given, acquire(given, 'leader'))
@@ -118,7 +118,7 @@ describe('depose', () => {
     expect(await acquireMs(given)).toBeLessThan(floorMs)
   })
 
-  test('looks again where a lookup or a mint fails, and finds the coordinator again', async () => {
+  test('looks again where a lookup or an epoch bump fails, and finds the coordinator again', async () => {
     const given = world(2)
     const { cluster, connection } = given
     await outcome(given, acquire(given, 'leader'))
@@ -160,7 +160,7 @@ describe('depose', () => {
     expect(given.runtime.monotonicNow() - from).toBeLessThan(7_000)
   })
 
-  test('that was aborted once it had minted still lets the next lead at once', async () => {
+  test('that was aborted once it had bumped the epoch still lets the next lead at once', async () => {
     const given = world()
     await outcome(given, acquire(given, 'leader'))
     const stop = new AbortController()

@@ -220,7 +220,7 @@ describeOnBothVersions('a deposed leader', (cluster) => {
     await rival.end()
   })
 
-  test('by somebody who only minted is told so, and can lead again with a greater term', async () => {
+  test('by somebody who only bumped the epoch is told so, and can lead again with a greater term', async () => {
     const { bootstrap } = cluster()
     const role = freshName('deposed')
     const topic = await guardedTopic(bootstrap)

@@ -1,6 +1,6 @@
 /**
  * Hand-over by resignation between processes, on a real broker: the member that was rank 0 leads next, at once, and at the price of
- * the seal and one mint.
+ * the seal and one epoch bump.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -15,7 +15,7 @@ import { describeRoles } from '../../support/lookup.js'
 
 /** Far longer than any hand-over may take: nobody here leads because a lease expired. */
 const leaseMs = 30_000
-/** A member that held back for the seal, as for a stranger's mint, would take more than 1 s each time, on any machine. */
+/** A member that held back for the seal, as for a stranger's epoch bump, would take more than 1 s each time, on any machine. */
 const heldBackMs = 1_000
 
 describeOnBothVersions('hand-over by resign', (cluster) => {
@@ -91,7 +91,7 @@ describeOnBothVersions('hand-over by resign', (cluster) => {
     const terms = order.map(({ term }) => term)
     expect(terms.every((term, index) => index === 0 || term > (terms[index - 1] ?? term))).toBe(true)
     expect(after.producerId).toBe(before.producerId)
-    expect(after.producerEpoch - before.producerEpoch, 'a seal and a mint each').toBe(2 * count)
+    expect(after.producerEpoch - before.producerEpoch, 'a seal and an epoch bump each').toBe(2 * count)
     for (const member of between) {
       expect(
         member.said('over').filter(({ error }) => Object(error).code !== 'RESIGNED'),

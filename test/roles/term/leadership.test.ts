@@ -110,7 +110,7 @@ const committedJobs = (cluster: MemoryCluster): string[] => cluster.committed('j
 
 describe('acquiring', () => {
   test.each([2, 0] as const)(
-    'on transaction version %d mints a role twice whose last leader is not known',
+    'on transaction version %d bumps twice for a role whose last leader is not known',
     async (version) => {
       const given = world({ transactionVersion: version })
       await commitAsStranger(given.cluster, given.runtime, () => ({ key: Buffer.from('other'), value: null }), role)
@@ -121,7 +121,7 @@ describe('acquiring', () => {
     },
   )
 
-  test('registers while it looks, then mints and commits a lease (I10, fresh knowledge)', async () => {
+  test('registers while it looks, then bumps the epoch and commits a lease (I10, fresh knowledge)', async () => {
     const { connection, leadership } = await lead()
     const sent = sentSince(connection, 0)
     expect(sent.slice(0, 2).toSorted()).toEqual(['DescribeTransactions', 'Produce'])
@@ -657,7 +657,7 @@ describe('resigning', () => {
     expect(leadership.signal.reason).toMatchObject({ code: 'RESIGNED' })
   })
 
-  test('after somebody else minted writes no tombstone', async () => {
+  test('after somebody else bumped the epoch writes no tombstone', async () => {
     const { runtime, leadership, cluster, connection, services } = await lead()
     await cluster.mint(role)
     const before = connection.of('Produce').length

@@ -47,7 +47,7 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
     return { id: producerId, epoch: producerEpoch, text: `${producerId}:${producerEpoch}` }
   }
 
-  /** Stops a leader that has no transaction open: whoever takes over from one that has mints once more, to abort it. */
+  /** Stops a leader that has no transaction open: an open one costs the successor one more epoch bump, to abort it. */
   async function stopBetweenTransactions({ child }: Member, role: string): Promise<void> {
     const isOpen = async (): Promise<boolean> => (await describeRoles(cluster().bootstrap, role)).state === 'Ongoing'
     for (child.stop(); await isOpen(); child.stop()) {
@@ -193,7 +193,7 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
     }
     tell(
       `${times} leaders stopped in mid-writing: ${committed.size} records committed, 0 stale, ${tried} writes refused after waking ` +
-        `(${count(refused.map(codeOf))}); mints a take-over: ${count(bumps.map(String))}`,
+        `(${count(refused.map(codeOf))}); bumps a take-over: ${count(bumps.map(String))}`,
     )
   })
 

@@ -1,7 +1,7 @@
 /**
  * One client of the contract: each request once and by the seam, at the broker that serves it, with its answer as it came.
  *
- * It asks again only where its name says so (`minted`, `topic`, `finished`, `until`), and judges no answer but there.
+ * It asks again only where its name says so (`bumped`, `topic`, `finished`, `until`), and judges no answer but there.
  */
 import { inspect } from 'node:util'
 import { expect } from 'vitest'

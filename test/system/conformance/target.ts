@@ -74,7 +74,7 @@ export interface Target {
   /** A clean stop; resolves when the broker is down. Only where there are three. */
   stopBroker(nodeId: number): Promise<void>
   startBroker(nodeId: number): Promise<void>
-  /** Raises the epoch of an id, as many mints would; only where `ages`. */
+  /** Raises the epoch of an id, as many epoch bumps would; only where `ages`. */
   age(transactionalId: string, producerEpoch: number): Promise<void>
   close(): Promise<void>
 }

@@ -1,4 +1,4 @@
-/** Failures of fencing tokens: a take-over sent as a recovery, epochs that run out, ids that the broker forgets, mints by strangers. */
+/** Failures of fencing tokens: a take-over sent as a recovery, epochs that run out, ids that the broker forgets, epoch bumps by strangers. */
 import { beforeEach, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import type { Leadership } from '../../../src/index.js'
@@ -29,7 +29,7 @@ function expectRising(terms: readonly Leadership[]): void {
 }
 
 test.each([0n, 4_001n])(
-  'each take-over mints a token of its own where the first producer id is %d',
+  'each take-over gets a token of its own where the first producer id is %d',
   async (producerId) => {
     if (producerId > 0n) cluster.assumeTransactionalId(role, { producerId, producerEpoch: 0 })
     const bumped = cluster.rule({ api: 'InitProducerId', times: 100 }, { do: 'delay', ms: 0 })
@@ -62,7 +62,7 @@ test('an id that the coordinator forgets costs its leader the term, and the next
   expect(commands()).toEqual([])
 })
 
-test('a stranger that mints the id and writes no lease costs one term, and `lead` leads again', async () => {
+test('a stranger that bumps the epoch and writes no lease costs one term, and `lead` leads again', async () => {
   const { client } = startProcess('worker')
   const terms: Leadership[] = []
   const ending = new AbortController()

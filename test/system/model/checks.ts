@@ -67,7 +67,7 @@ export class Checks {
     return [`${memberId} stops as superseded, but it is the latest incarnation of its id`]
   }
 
-  /** `process` mints: its instant must have come, and nobody else's healthy term may end by it. */
+  /** `process` bumps the epoch: its instant must have come, and nobody else's healthy term may end by it. */
   bump(world: World, index: number, process: Process, { by }: Challenge): readonly string[] {
     const { tick, log, coordinator } = world
     const { memberId, endedTokens } = process
@@ -89,7 +89,9 @@ export class Checks {
     if (turn !== undefined) {
       const earliest = this.#earliest(turn)
       if (msAt(tick) < earliest) {
-        breaches.push(`${memberId} mints at ${msAt(tick)} ms, and its turn does not come before ${earliest} ms`)
+        breaches.push(
+          `${memberId} bumps the epoch at ${msAt(tick)} ms, and its turn does not come before ${earliest} ms`,
+        )
       }
     }
     const newest = leaseEntryOf(settled, () => true)
@@ -109,7 +111,7 @@ export class Checks {
       const isFresh = (other.phase.at === 'bumped' || other.phase.at === 'winning') && !other.wasLate
       const isCurrent = isFresh && isIdAndEpoch(other.phase.token, coordinator)
       if (isCurrent && process.stranger === undefined) {
-        breaches.push(`${memberId} mints over the mint that ${other.memberId} made in this tick`)
+        breaches.push(`${memberId} bumps the epoch over the bump that ${other.memberId} made in this tick`)
       }
     }
     return breaches
@@ -158,7 +160,7 @@ export class Checks {
       const { lease } = process.state
       // A lease under an id that no look names any more is unknown to whoever came after that (I7, proven lease), and so is who waits for its end.
       if (lease !== undefined && !winner.state.named.has(lease.header.producerId)) continue
-      // A lease that was committed between the winner's read and its mint gives turns that the winner cannot know.
+      // A lease that was committed between the winner's read and its epoch bump gives turns that the winner cannot know.
       if (lease !== undefined && !read.some(({ offset }) => offset === lease.offset)) continue
       const own = evaluate(process.state, selfOf(process), msAt(tick), this.#policy)
       if (own.decision === 'wait' && process.ownRegistration !== undefined && process.read === log.batches.length) {

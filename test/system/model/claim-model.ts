@@ -127,7 +127,7 @@ function act(world: ClaimWorld, index: number, member: Claimer): readonly Step<C
   }
 }
 
-/** Somebody mints the member's id, which ends its transaction, and removes its row. The process learns of it when it is refused. */
+/** Somebody bumps the member's epoch, which ends its transaction, and removes its row. The process learns of it when it is refused. */
 function evict(world: ClaimWorld, index: number, member: Claimer): readonly Step<ClaimWorld>[] {
   const { transaction, idAndEpoch, id, phase } = member
   if (transaction === 'committing' || transaction === 'aborting' || phase.at === 'joining') return []

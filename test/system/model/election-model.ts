@@ -4,7 +4,7 @@
  *
  * The rules are called and never repeated: `evaluate`, `sweepOf`, `supersededBy`, `judgeLookup`, `needsSecondBump`, `judgeStranger`, `lossSeen`, the
  * fold, the markers and the codecs. What stands here is what surrounds them: the order of a challenge (I5, lease before leading; I10, fresh knowledge) as `roles/campaign/challenge.ts` has it, and what a broker
- * does. The two mints of an acquire are one step. Within a tick anything may happen in any order; a tick ends only when everybody has
+ * does. The two epoch bumps of an acquire are one step. Within a tick anything may happen in any order; a tick ends only when everybody has
  * done what it could, or at the cost of lateness, which a search has so much of. So every schedule of so much lateness is searched.
  */
 
@@ -228,7 +228,7 @@ class Moves {
     return this.#checked(to, `${memberId} ${word} at ${world.log.end}`, sights, index)
   }
 
-  /** I10, fresh knowledge: a look, the rules once more, and the mint, in one step; the log was read before, and others may have acted since. */
+  /** I10, fresh knowledge: a look, the rules once more, and the epoch bump, in one step; the log was read before, and others may have acted since. */
   #challenge(world: World, index: number, process: Process): readonly Step<World>[] {
     const { tick, coordinator } = world
     const { memberId } = process
@@ -302,7 +302,7 @@ class Moves {
         ...placed(aborted, index, winner),
         coordinator: { ...aborted.coordinator, ...idAndEpoch, state: 'Empty' },
       }
-      const label = `${memberId} looks and mints ${token} by ${evaluation.by}`
+      const label = `${memberId} looks and bumps to ${token} by ${evaluation.by}`
       const bumps = [isTwice ? 'a second mint' : 'a single mint', ...(rotated ? ['a rotated producer id'] : [])]
       return this.#checked(to, label, [...sights, ...bumps], index, breaches)
     }
@@ -310,7 +310,7 @@ class Moves {
     return [bumped(world, false), ...rotations]
   }
 
-  /** Writes the first lease with the sweep, by what was read before the mint. */
+  /** Writes the first lease with the sweep, by what was read before the epoch bump. */
   #writeFirstLease(
     world: World,
     index: number,
@@ -359,7 +359,7 @@ class Moves {
     if (supersededBy(process.state, process) !== undefined) {
       const breaches = this.#checks.superseded(world, process)
       const sight = 'superseded between mint and lease'
-      return [step(`${memberId} has minted and is superseded`, down(world, index), [sight], breaches)]
+      return [step(`${memberId} has bumped the epoch and is superseded`, down(world, index), [sight], breaches)]
     }
     const back: Process = { ...process, phase: { at: 'contending' } }
     if (!isIdAndEpoch(world.coordinator, token)) {
@@ -765,7 +765,7 @@ function registrationTombstone(member: MemberId): Content {
   return { key: encodeKey({ kind: 'registration', role, member }), value: null, headers: [] }
 }
 
-/** A lookup that no mint followed in its tick is worth nothing. */
+/** A lookup that no epoch bump followed in its tick is worth nothing. */
 function withoutLook(process: Process): Process {
   return process.phase.at === 'looking' ? { ...process, phase: { at: 'contending' } } : process
 }

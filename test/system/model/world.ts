@@ -51,7 +51,7 @@ export interface Bounds {
   readonly lateness: number
   /** EndTxns whose answer is lost. */
   readonly lostAnswers: number
-  /** Mints that are given a new producer id, smaller than the one before. */
+  /** Epoch bumps that are given a new producer id, smaller than the one before. */
   readonly rotations: number
   /** Commits that the coordinator takes for complete while their marker is still to be written (an offline partition, from 4.3 on). */
   readonly lateMarkers: number
@@ -86,7 +86,7 @@ export interface Log {
 /** What a process is doing. */
 export type Phase =
   | { readonly at: 'contending' }
-  /** It has read to the end and is about to look and mint, in this tick. */
+  /** It has read to the end and is about to look and bump the epoch, in this tick. */
   | { readonly at: 'looking' }
   | { readonly at: 'bumped'; readonly token: FencingToken; readonly by: ChallengeBy }
   /** Its first lease is written and not committed. */

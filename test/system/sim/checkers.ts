@@ -23,7 +23,7 @@ export interface CommittedWrite {
   readonly batchToken: string
 }
 
-/** How old what a challenger acts on may be (I10, fresh knowledge): its read, the lookup and the mint lie within this. */
+/** How old what a challenger acts on may be (I10, fresh knowledge): its read, the lookup and the epoch bump lie within this. */
 const knowledgeMs = 2_000
 const roundingMs = 2
 /** The default of `staggerMs`. */
@@ -110,10 +110,10 @@ function staleWrites(history: History, writes: readonly CommittedWrite[]): strin
     const own = history.bumped.findIndex(({ role, token }) => role === write.role && token === write.token)
     if (write.token !== write.batchToken)
       return [`${write.value} is stamped ${write.token} in a batch of ${write.batchToken}`]
-    if (own < 0) return [`${write.value} is stamped with ${write.token}, which nobody minted`]
+    if (own < 0) return [`${write.value} is stamped with ${write.token}, which nobody issued`]
     const newer = history.bumped.slice(own + 1).find(({ role, token }) => role === write.role && token !== write.token)
     if (newer === undefined || write.markerOffset < (newer.ends[write.partition] ?? 0n)) return []
-    return [`${write.value} under ${write.token} was committed after ${newer.token} had been minted`]
+    return [`${write.value} under ${write.token} was committed after ${newer.token} had been issued`]
   })
 }
 
@@ -140,7 +140,7 @@ function unorderedTerms(writes: readonly CommittedWrite[]): string[] {
 }
 
 /**
- * No two process lives, and no two handles, ever lead under one token. Terms rise in the order of the mints, because a
+ * No two process lives, and no two handles, ever lead under one token. Terms rise in the order of the epoch bumps, because a
  * frozen process may get its handle after its successor.
  */
 function sharedTokens({ tenures, bumped }: History): string[] {
@@ -229,7 +229,7 @@ function unorderedLeases(leases: readonly CommittedLease[]): string[] {
   })
 }
 
-/** Nobody mints a role's id before the lease that it must know of has run out, but for its own and an operator's. */
+/** Nobody bumps a role's epoch before the lease that it must know of has run out, but for its own and an operator's. */
 function earlyChallenges(history: History, leases: readonly CommittedLease[]): string[] {
   return history.sentBumps.flatMap((bump) => {
     const { role, memberId, isPlain, isDeposal, at, life } = bump
@@ -238,20 +238,20 @@ function earlyChallenges(history: History, leases: readonly CommittedLease[]): s
     if (known?.member === undefined || known.member === memberId) return []
     const endsAt = endOf(known)
     if (at >= endsAt - roundingMs) return []
-    // A forgotten id, or one that a stranger minted, is nobody's lease any more.
+    // A forgotten id, or one whose epoch a stranger bumped, is nobody's lease any more.
     if (history.forced.some((forcedAt) => forcedAt >= known.appendedAt && forcedAt <= at)) return []
     if (isBeyondProof(history, known, bump)) return []
     // A tombstone or another member's lease, or a further term with its notice, may have come in between.
     const later = leases.filter((lease) => lease.role === role && lease.offset > known.offset && lease.decidedAt <= at)
     if (later.some((lease) => lease.member !== known.member || endOf(lease) <= at)) return []
     return [
-      `${life} minted ${role} ${(endsAt - at).toFixed(0)} ms before the lease of ${known.member} at ${known.offset} ran out`,
+      `${life} bumped ${role} ${(endsAt - at).toFixed(0)} ms before the lease of ${known.member} at ${known.offset} ran out`,
     ]
   })
 }
 
 /**
- * Whether the sender of a mint cannot tell the lease from a forged one (I7, proven lease). An earlier mint, or a port's EndTxn at the last epoch, has
+ * Whether the sender of a bump cannot tell the lease from a forged one (I7, proven lease). An earlier bump, or a port's EndTxn at the last epoch, has
  * given the role a new producer id, and no coordinator has ever named the old id to the sender.
  */
 function isBeyondProof({ producerIds }: History, lease: CommittedLease, { role, at, confirmedIds }: SentBump): boolean {
@@ -282,12 +282,12 @@ function passedBy(world: World, leases: readonly CommittedLease[]): string[] {
     const waitMs = Math.min((inFront.length * setting.leaseMs) / staggersInLease, setting.leaseMs)
     if (at >= vacantAt + waitMs - roundingMs) return []
     return [
-      `${life} minted ${role} ${(at - vacantAt).toFixed(0)} ms after it fell vacant, with ${inFront.join(' ')} in front`,
+      `${life} bumped ${role} ${(at - vacantAt).toFixed(0)} ms after it fell vacant, with ${inFront.join(' ')} in front`,
     ]
   })
 }
 
-/** Who registered before the sender of a mint, and has stood there for so long that it must know. */
+/** Who registered before the sender of an epoch bump, and has stood there for so long that it must know. */
 function inFrontOf(world: World, { role, memberId, at }: SentBump): readonly string[] {
   const log = world.logs.of(coordinationTopic, world.partitionOf(role))
   const [before, now] = [queueAt(log, role, at - knowledgeMs), queueAt(log, role, at)]
@@ -304,7 +304,7 @@ function knownLeases(leases: readonly CommittedLease[], role: string, at: number
   return oldest < 0 ? [] : ofRole.slice(oldest)
 }
 
-/** Nobody leads who had not read, behind its mint, that a later process uses its id (I5, lease before leading). */
+/** Nobody leads who had not read, behind its epoch bump, that a later process uses its id (I5, lease before leading). */
 function unreadSuccessors(world: World): string[] {
   return world.history.tenures.flatMap(({ role, life, memberId, token }) => {
     const log = world.logs.of(coordinationTopic, world.partitionOf(role))
@@ -313,7 +313,7 @@ function unreadSuccessors(world: World): string[] {
     if (own === undefined || bumped === undefined) return []
     const standing = registeredBelow(log, role, memberId, bumped.readBelow)
     if (standing === undefined || compareIncarnations(standing, own) <= 0) return []
-    return [`${life} leads ${role}, though a later process had registered as ${memberId} before its mint`]
+    return [`${life} leads ${role}, though a later process had registered as ${memberId} before its epoch bump`]
   })
 }
 
@@ -323,7 +323,7 @@ function falseDescriptions(history: History): string[] {
     if (status.authority === 'unknown' || status.token === undefined) return []
     const token = status.token.toString()
     const own = history.bumped.findIndex((one) => one.role === role && one.token === token)
-    if (own < 0) return [`a description called ${token} of ${role} ${status.authority}, which nobody minted`]
+    if (own < 0) return [`a description called ${token} of ${role} ${status.authority}, which nobody issued`]
     const newer = history.bumped.slice(own + 1).find((one) => one.role === role && one.token !== token)
     if (status.authority === 'superseded') {
       return newest === token ? [`a description called ${token} superseded, which is the newest`] : []

@@ -1,6 +1,6 @@
 /**
  * Judges exit notices by the raw log. A notice shortens only the leases of its own term here, so the other checkers find any
- * mint or status by which it has ended another term.
+ * epoch bump or status by which it has ended another term.
  */
 import { coordinationTopic } from './names.js'
 import type { CommittedLease } from './raw-lease.js'

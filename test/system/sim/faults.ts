@@ -121,7 +121,7 @@ const twin: Fault = (world) => {
   return () => life.process.continue()
 }
 
-/** Somebody registers under the id of a member whose mint is on its way, and the log reaches that member late. */
+/** Somebody registers under the id of a member whose epoch bump is on its way, and the log reaches that member late. */
 const twinAtBump: Fault = (world) => {
   let older: MemberLife | undefined
   const forget = world.atNextRequest('InitProducerId', (life) => {

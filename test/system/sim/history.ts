@@ -37,7 +37,7 @@ export interface Tenure {
   endedBy?: string
 }
 
-/** A plain or compared mint, when it was sent. */
+/** A plain or compared epoch bump, when it was sent. */
 export interface SentBump {
   readonly role: string
   readonly life: string
@@ -87,7 +87,7 @@ export class History {
   /** Each producer id that a role has had, and the wall time at which it was first seen. */
   readonly producerIds: { readonly role: string; readonly id: bigint; readonly at: number }[] = []
   readonly descriptions: Description[] = []
-  /** Wall times of what ends a term whatever its lease says: a forgotten id, a stranger's mint, a deposal. */
+  /** Wall times of what ends a term whatever its lease says: a forgotten id, a stranger's epoch bump, a deposal. */
   readonly forced: number[] = []
   /** Role -> everything that the watch told, and when. */
   readonly watched: Map<string, { readonly at: number; readonly status: LeadershipStatus }[]> = new Map()

@@ -187,7 +187,7 @@ export class MemberLife {
     }
   }
 
-  /** A holder never mints its own role plainly: its seal names the pair that it expects (I3, own token). */
+  /** A holder never bumps the epoch of its own role plainly: its seal names the pair that it expects (I3, own token). */
   #trackRequest(request: ApiRequest<ApiName>): void {
     const { history, clock, memberId } = this.#options
     const life = this.process.name
@@ -199,7 +199,7 @@ export class MemberLife {
     // Also while its work is told to stop.
     const isLeading = (this.#leading.get(role)?.remainingMs() ?? 0) > 0
     if (isPlain && isLeading && !this.#isDeposing) {
-      history.violations.push(`${life} minted ${role} plainly while it led`)
+      history.violations.push(`${life} bumped ${role} plainly while it led`)
     }
     const confirmedIds = [...this.#confirmedIds]
     history.sentBumps.push({

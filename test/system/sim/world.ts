@@ -256,7 +256,7 @@ export class World {
     }
   }
 
-  /** A mint that the network held up deposes whoever won meanwhile, and no rule can help it (I10, fresh knowledge). */
+  /** An epoch bump that the network held up deposes whoever won meanwhile, and no rule can help it (I10, fresh knowledge). */
   #bumpWasHeldUp(led: MemberLife, deposed: MemberLife, role: string): boolean {
     const { sentBumps, tenures } = this.history
     const bump = sentBumps.findLast((one) => one.role === role && one.life === led.process.name && one.isPlain)
@@ -295,7 +295,7 @@ export class World {
   }
 
   /**
-   * Notes what was minted since the last request: by the coordinator's word and not by the answer, which may be held up while others mint.
+   * Records the epochs issued since the last request: by the coordinator's word and not by the response, which may be held up while others bump.
    * A pair that was not used yet has no transaction.
    */
   #trackBumps(): void {
@@ -313,7 +313,7 @@ export class World {
     }
   }
 
-  /** A coordinator ends what is past its timeout by raising the epoch; so does a mint, which somebody must have sent. */
+  /** A coordinator ends what is past its timeout by raising the epoch; so does an InitProducerId, which somebody must have sent. */
   #trackTimeout(role: string, known: TransactionalState): void {
     const { state, producerId, producerEpoch, startedAtMs, timeoutMs, updatedAtMs } = known
     if (state !== 'PrepareAbort' && state !== 'CompleteAbort') return
@@ -329,7 +329,7 @@ export class World {
     this.counts.note('state: a transaction timed out')
   }
 
-  /** The cluster with its mints noted. */
+  /** The cluster with its epoch bumps recorded. */
   readonly #observed: ServingCluster = observing(
     () => this.cluster,
     () => this.#trackBumps(),

@@ -1,6 +1,6 @@
 /**
  * A leader made of Kafka's Java producer, whose epoch rises with each transaction: once deposed it can neither write nor take over the
- * token of its successor, because an acquire after it mints twice (I3, own token).
+ * token of its successor, because an acquire after it bumps the epoch twice (I3, own token).
  */
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
@@ -105,7 +105,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     })
 
     const handed = knowsTransactionVersion2 ? ['is handed'] : []
-    test.each(handed)('imitated with raw requests %s the token of a successor that minted only once', async () => {
+    test.each(handed)('imitated with raw requests %s the token of a successor that bumped only once', async () => {
       const { bootstrap } = cluster()
       const [role, guarded] = [freshName('by-hand'), await guardedTopic(bootstrap)]
       const [deposed, successor] = [await HandMade.open(bootstrap, role), await HandMade.open(bootstrap, role)]
@@ -151,7 +151,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     )
 
     if (kind.transactionVersion === 2) {
-      test('would get the token of a successor that minted only once, and could commit with it', async () => {
+      test('would get the token of a successor that bumped only once, and could commit with it', async () => {
         const { bootstrap } = cluster()
         const role = freshName('java')
         const guarded = await guardedTopic(bootstrap)
@@ -171,7 +171,7 @@ describe.each(kinds())('$name', ({ kind }) => {
           await java.call({ do: 'begin' })
           await java.call({ do: 'send', topic: guarded, key: 'k', value: 'under the token of another' })
           await java.call({ do: 'commit' })
-          // The one that minted it is the one that is refused.
+          // The one that was given it is the one that is refused.
           expect(fencedCodes).toContain(await untilIdle(() => successor.addPartition(token, guarded)))
           const log = await readCommittedLog(bootstrap, guarded)
           expect(outcomesOf(log, 'under the token of another')).toEqual(['committed'])
@@ -183,7 +183,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       })
     }
 
-    test('is described as the holder while it leads, and fences our leader when it mints again', async () => {
+    test('is described as the holder while it leads, and fences our leader when it bumps the epoch again', async () => {
       const { bootstrap } = cluster()
       const role = freshName('java')
       const guarded = await guardedTopic(bootstrap)
@@ -193,12 +193,12 @@ describe.each(kinds())('$name', ({ kind }) => {
         const described = await client.describe(role)
         expect(described.holder).toBe('java')
         expect(described.authority).not.toBe('superseded')
-        // Java starts before our term, so that no renewal is due between its mint and its lease.
+        // Java starts before our term, so that no renewal is due between its epoch bump and its lease.
         const successor = await JavaMember.start({ bootstrap, role, memberId: 'java' })
         running.add(successor)
         const leadership = await client.acquire(role)
         expect(await client.checkToken(role, leadership.token)).toBe('current')
-        // It mints again, as one that was told of nothing does: ours is fenced, at once and with the reason.
+        // It bumps the epoch again, as one that was told of nothing does: ours is fenced, at once and with the reason.
         await successor.call({ do: 'init' })
         await successor.call({ do: 'begin' })
         await successor.call({ do: 'lease', topic, leaseMs })

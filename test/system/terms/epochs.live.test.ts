@@ -84,13 +84,15 @@ describe.each(kinds())('epochs: $name', ({ name, kind }) => {
   describeWithKafka('a leader under the last epoch of its producer id', kind, (cluster) => {
     const stage = staged(() => cluster().bootstrap)
 
-    /** Mints as strangers until an acquire ends at the last epoch. */
+    /** Bumps the epoch as strangers until an acquire ends at the last epoch. */
     async function exhaust(role: string): Promise<void> {
       const [address = ''] = cluster().bootstrap
       const bumpsOfAcquire = 2
       const startedAt = performance.now()
       await bumpUntil(address, role, lastEpoch - bumpsOfAcquire)
-      tell(`${name}: ${lastEpoch - bumpsOfAcquire} mints in ${((performance.now() - startedAt) / 1000).toFixed(1)} s`)
+      tell(
+        `${name}: ${lastEpoch - bumpsOfAcquire} epoch bumps in ${((performance.now() - startedAt) / 1000).toFixed(1)} s`,
+      )
     }
 
     test('is deposed in the middle of a transaction by a successor with a new producer id', async () => {
@@ -130,7 +132,7 @@ describe.each(kinds())('epochs: $name', ({ name, kind }) => {
       await expectRisingTerms(stage(), role, [String(leadership.token), successorToken, String(again.token)])
     })
 
-    // The short form has the test above alone: each mints 32,765 times first.
+    // The short form has the test above alone: each bumps the epoch 32,765 times first.
     testWhere(isLongForm, 'resigns, and the next member leads at once with a new producer id', async () => {
       const role = freshName('exhausted')
       const { bootstrap, clientOf } = stage()
@@ -197,7 +199,7 @@ describe.each(kinds({ nodes: 3 }))('forgotten ids: $name', ({ kind }) => {
       })
     }
 
-    /** The partition that each broker coordinates, in the order of the blocks of producer ids from which they mint. */
+    /** The partition that each broker coordinates, in the order of the blocks of producer ids from which they draw. */
     async function byBlock(): Promise<readonly { readonly broker: number; readonly partition: number }[]> {
       const ids = cluster().nodes.map(({ id }) => id)
       const rotated = (by: number): readonly number[] => [...ids.slice(by), ...ids.slice(0, by)]

@@ -27,7 +27,7 @@ interface Step {
   readonly match: RequestMatch
   /** The topic is not there yet. */
   readonly newTopic?: true
-  /** It may have minted by then. */
+  /** It may have bumped the epoch by then. */
   readonly bumps?: true
 }
 
@@ -111,7 +111,7 @@ describe.each(kinds())('lifecycle: $name', ({ name, kind }) => {
             const leadership = await successor.acquire(role)
             expect(performance.now() - startedAt).toBeLessThan(leaseMs + slackMs)
             if (bumps === undefined) {
-              expect(leadership.token.producerEpoch, 'nobody but the successor minted').toBe(0)
+              expect(leadership.token.producerEpoch, 'nobody but the successor bumped the epoch').toBe(0)
             }
             await leadership.renew()
             expect(registeredMembers(await roleInLog(bootstrap, on, role))).toEqual(['successor'])

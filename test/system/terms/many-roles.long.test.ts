@@ -163,7 +163,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
         `${name}: all ${count} led again ${allLedMs.toFixed(0)} ms after kill -9 with a lease of ${timing.leaseMs} ms, event loop p99 ${took.loopDelayP99Ms.toFixed(0)} ms, ${took.loopDelayMaxMs.toFixed(0)} ms at most; ` +
           `epochs a role rose by 1 in ${bumps.filter((bump) => bump === 1).length} and by 3 in ${bumps.filter((bump) => bump === 3).length}`,
       )
-      // Where the first was killed in mid-renewal, the abort raises the epoch too, and a second mint is needed.
+      // Where the first was killed in mid-renewal, the abort raises the epoch too, and a second epoch bump is needed.
       expect(bumps.filter((bump) => bump !== 1 && bump !== 3)).toEqual([])
       expect(took.led).toBe(count)
       expect(allLedMs, 'not one stagger after the other').toBeLessThan(timing.leaseMs + rounds(40_000, 100_000))

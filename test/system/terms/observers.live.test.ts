@@ -1,6 +1,6 @@
 /**
  * What observers and challengers conclude from a log and a coordinator that do not tell all: a lease of unknown age, a new leader seen half,
- * a stranger's mint without a lease, a silence in which tombstones may have come and gone.
+ * a stranger's epoch bump without a lease, a silence in which tombstones may have come and gone.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
@@ -19,7 +19,7 @@ import { who } from './who.js'
 
 const longLease = { leaseMs: 30_000, renewIntervalMs: 10_000, staggerMs: 500 }
 const shortLease = { leaseMs: 3_000, renewIntervalMs: 1_000, staggerMs: 500 }
-/** How long a stranger's pair has to stand before it is minted over. */
+/** How long a stranger's epoch has to stand before a member bumps it. */
 const strangerStandsMs = 1_000
 
 describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
@@ -111,13 +111,13 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
     })
   })
 
-  describeWithKafka("a stranger's mint without a lease", kind, (cluster) => {
+  describeWithKafka("a stranger's epoch bump without a lease", kind, (cluster) => {
     test('delays an acquire by about a second', async () => {
       const { bootstrap } = cluster()
       await using clients = new LiveClients(bootstrap, shortLease)
       const topic = await makeTopic(clients.kafka)
       const role = freshName('role')
-      // The control: where nobody minted, nothing is waited for.
+      // The control: where nobody bumped the epoch, nothing is waited for.
       const freeAt = performance.now()
       await clients.watched('control', { topic }).client.acquire(freshName('role'))
       const freeMs = performance.now() - freeAt
@@ -133,7 +133,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
     test('that is repeated endlessly delays an acquire by only about one lease', async () => {
       const { bootstrap } = cluster()
       const clients = new LiveClients(bootstrap, shortLease)
-      // One request a mint, where the member has to read and to look: after a standstill of this process the stranger is first.
+      // A bump takes one request, where the member has to read and to look: after a standstill of this process the stranger is first.
       const stranger = await WireConnection.open(bootstrap[0] ?? '')
       try {
         const topic = await makeTopic(clients.kafka)
@@ -155,7 +155,9 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
         })
         const tookMs = performance.now() - startedAt
         await bumping
-        tell(`${kindName}: past ${bumps} mints of a stranger after ${tookMs.toFixed(0)} ms, a lease being 3000 ms`)
+        tell(
+          `${kindName}: past ${bumps} epoch bumps of a stranger after ${tookMs.toFixed(0)} ms, a lease being 3000 ms`,
+        )
         expect(tookMs).toBeGreaterThanOrEqual(shortLease.leaseMs - 500)
         expect(tookMs).toBeLessThan(10 * (shortLease.leaseMs + strangerStandsMs))
         expect(leadership.term).toBeGreaterThan(0n)

@@ -1,6 +1,6 @@
 /**
  * A leader made of Kafka's Java producer, whose epoch rises at each commit until its producer id runs out and rotates, while its lease
- * goes on naming the pair that it minted: it is healthy all along, and nobody may take it for deposed (I7, proven lease).
+ * goes on naming the producer id and epoch that it was given: it is healthy all along, and nobody may take it for deposed (I7, proven lease).
  */
 import { afterEach, describe, expect, test } from 'vitest'
 import type { CoordinationClient } from '../../../src/index.js'
@@ -76,11 +76,11 @@ describe.each(kinds().filter(({ kind }) => kind.transactionVersion === 2))('$nam
         term ??= status.term
         expect(status.term).toBe(term)
         const { producerId, producerEpoch } = await describeRoles(bootstrap, role)
-        expect(`${producerId}:${producerEpoch}`, 'nobody minted').toBe(tokens.at(-1))
+        expect(`${producerId}:${producerEpoch}`, 'nobody bumped the epoch').toBe(tokens.at(-1))
       }
       const ids = new Set(tokens.map((token) => token.split(':')[0]))
       expect(ids.size, `the producer id rotated: ${tokens.join(' ')}`).toBe(2)
-      tell(`minted ${bumped}, then ${tokens.join(' ')}: ${authorities.join(' ')}`)
+      tell(`bumped to ${bumped}, then ${tokens.join(' ')}: ${authorities.join(' ')}`)
 
       await renew(lastLeaseMs)
       await java.child.kill()

@@ -93,7 +93,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       }
     })
 
-    test('a standby that was stopped while the role changed hands wakes up and mints nothing', async () => {
+    test('a standby that was stopped while the role changed hands wakes up and bumps no epoch', async () => {
       const { bootstrap } = cluster()
       const count = rounds(2, 20)
       for (let round = 1; round <= count; round += 1) {
@@ -120,7 +120,7 @@ describe.each(kinds())('$name', ({ kind }) => {
           sleeper.child.continue()
           expect(await sleeper.call({ do: 'describe', role })).toMatchObject({ holder: 'second' })
           await expectLeads(leadership)
-          expect(proxy.count('InitProducerId'), 'it minted nothing').toBe(0)
+          expect(proxy.count('InitProducerId'), 'it bumped no epoch').toBe(0)
           // It is awake, and would: in its turn it does.
           expect(await leadership.resign()).toBe('resigned')
           const { term } = await waking
@@ -302,7 +302,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       }
     })
 
-    test.concurrent('a late DescribeTransactions response causes no mint based on a stale end offset', async () => {
+    test.concurrent('a late DescribeTransactions response causes no epoch bump based on a stale end offset', async () => {
       const { bootstrap } = cluster()
       const role = freshName('stale-end')
       const proxy = await startFrameProxy(bootstrap)
@@ -332,7 +332,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       }
     })
 
-    test.concurrent('a mint waits for no other request of its process', async () => {
+    test.concurrent('an epoch bump waits for no other request of its process', async () => {
       const { bootstrap } = cluster()
       const [led, wanted] = [freshName('led'), freshName('wanted')]
       const guarded = await guardedTopic(bootstrap)
@@ -353,7 +353,10 @@ describe.each(kinds())('$name', ({ kind }) => {
         const sending = leadership.send(oneRecord(guarded, 'held up'))
         await block.hit()
         await (await bumped).responded
-        expect(outcomesOf(await readCommittedLog(bootstrap, guarded), 'held up'), 'it was minted meanwhile').toEqual([])
+        expect(
+          outcomesOf(await readCommittedLog(bootstrap, guarded), 'held up'),
+          'the epoch was bumped meanwhile',
+        ).toEqual([])
         block.release()
         await sending
         await expectLeads(await acquired)

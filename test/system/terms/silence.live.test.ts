@@ -244,7 +244,7 @@ async function gone({ fault, bootstrap, topic, standby, name, kafka }: Gone): Pr
 
   await next.send({ topic, messages: [{ value: `${role} of the successor`, partition: 0 }] })
   lift()
-  // What was sent into the silence arrives now, behind the successor's mint.
+  // What was sent into the silence arrives now, behind the successor's epoch bump.
   await client.describe(role)
   await next.renew()
   const { producerId, producerEpoch } = await describeRoles(bootstrap, role)

@@ -126,7 +126,7 @@ describe.each(suites)('succession: $name', ({ name, kind }) => {
       expect(registeredMembers(await read(role)), 'nobody is left').toEqual([])
     })
 
-    test('is the later of two live processes with one id: the earlier ends with SUPERSEDED, and never mints again', async () => {
+    test('is the later of two live processes with one id: the earlier ends with SUPERSEDED, and never bumps the epoch again', async () => {
       const role = freshName('twins')
       const [earlier, later] = [await member('twin', longLease), await member('twin', longLease)]
       const earlierLeads = earlier.ask({ do: 'lead', role })
@@ -138,7 +138,7 @@ describe.each(suites)('succession: $name', ({ name, kind }) => {
       for (let renewals = 0; renewals < 3; renewals += 1) await later.child.next('renewed')
       expect(tokensInOrder(await read(role))).toHaveLength(2)
       const lookup = await describeRoles(cluster().bootstrap, role)
-      expect(`${lookup.producerId}:${lookup.producerEpoch}`, 'nobody minted after it').toBe(leading.token)
+      expect(`${lookup.producerId}:${lookup.producerEpoch}`, 'nobody bumped the epoch after it').toBe(leading.token)
 
       expect((await earlier.ask({ do: 'lead', role })).error, 'however it insists').toMatchObject({
         code: 'SUPERSEDED',
@@ -202,7 +202,7 @@ describe.each(suites)('succession: $name', ({ name, kind }) => {
           await renewal()
           ours.child.continue()
           expect((await leads).error).toMatchObject({ code: 'SUPERSEDED', role })
-          // These commits show that our member mints no further epoch, which would fence the Java producer.
+          // These commits show that our member bumps the epoch no further, which would fence the Java producer.
           for (let renewals = 0; renewals < 3; renewals += 1) await renewal()
           expect(leadersInOrder(await read(role)).slice(0, 2)).toEqual(['twin', 'twin'])
           await ours.end()

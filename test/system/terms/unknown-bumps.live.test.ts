@@ -1,5 +1,5 @@
 /**
- * Mints and seals whose answer is lost, or that are lost and arrive late: the role is led soon, no token is handed out twice, and what
+ * Epoch bumps and seals whose answer is lost, or that are lost and arrive late: the role is led soon, no token is handed out twice, and what
  * arrives late costs at most one needless end of a term, never a write.
  */
 import { beforeAll, describe, expect, test } from 'vitest'
@@ -18,26 +18,26 @@ import { untilWaiting } from '../../support/roster.js'
 import { expectTruth, Leader, recorded, told } from './doubt.js'
 
 const leaseMs = 60_000
-/** Many tests wait for it. An answer that is late where no fault was laid would cost a mint more than they count. */
+/** Many tests wait for it. An answer that is late where no fault was laid would cost a bump more than they count. */
 const requestTimeoutMs = 3_000
-/** Ten times the aims: three seconds from the timeout of a plain mint, and one from the end of a term. */
+/** Ten times the aims: three seconds from the timeout of a plain epoch bump, and one from the end of a term. */
 const longestAfterBumpMs = 10 * 3_000
 const longestWithoutLeaderMs = 10 * 1_000
 
 describe.each(kinds())('$name', ({ kind }) => {
-  describeWithKafka('a mint in doubt', kind, (cluster) => {
+  describeWithKafka('an epoch bump in doubt', kind, (cluster) => {
     const topic = freshName('coordination')
     const settings = { topic, leaseMs, requestTimeoutMs }
 
     beforeAll(async () => {
       const client = new CoordinationClient({ kafka: kafkaAt(cluster().bootstrap), topic, partitions: 1 })
-      // A fresh broker has no producer ids yet and refuses the first mint; here the first mint has to be applied.
+      // A fresh broker has no producer ids yet and refuses the first epoch bump; here the first one has to be applied.
       await client.acquire(freshName('warm'))
       await client.close()
     })
 
     test.concurrent.each(['dropAnswer', 'cutAnswer', 'drop', 'cut'] as const)(
-      'the first mint fails by %s: the member still leads soon',
+      'the first epoch bump fails by %s: the member still leads soon',
       async (fault) => {
         const { bootstrap } = cluster()
         const role = freshName('mint')
@@ -49,10 +49,12 @@ describe.each(kinds())('$name', ({ kind }) => {
           const lostAt = performance.now()
           const leadership = await leader.term(1)
           const waitedMs = performance.now() - lostAt - (fault.startsWith('cut') ? 0 : requestTimeoutMs)
-          tell(`${kind.transactionVersion}: first mint, ${fault}: led ${waitedMs.toFixed(0)} ms after its timeout`)
+          tell(
+            `${kind.transactionVersion}: first epoch bump, ${fault}: led ${waitedMs.toFixed(0)} ms after its timeout`,
+          )
           expect(waitedMs).toBeLessThan(longestAfterBumpMs)
           await leadership.renew()
-          // After a mint of which the log does not tell, a term takes two.
+          // After an epoch bump of which the log does not tell, a term takes two.
           const bumps = fault === 'dropAnswer' || fault === 'cutAnswer' ? 3 : 1
           expect((await describeRoles(bootstrap, role)).producerEpoch).toBe(bumps - 1)
           expect(leader.terms.length).toBe(1)
@@ -64,7 +66,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     )
 
     test.concurrent.each(['no transaction', 'a transaction'] as const)(
-      'the first mint arrives late, with %s open: it ends the term, and the fenced writes are not committed',
+      'the first epoch bump arrives late, with %s open: it ends the term, and the fenced writes are not committed',
       async (during) => {
         const { bootstrap } = cluster()
         const role = freshName('mint')
@@ -94,7 +96,7 @@ describe.each(kinds())('$name', ({ kind }) => {
           expect(later.error).toMatchObject({ code: 'FENCED' })
           const second = await leader.term(2)
           tell(
-            `${kind.transactionVersion}: first mint, late in ${during}: 1 term ended; nobody led for ${leader.gaps[0]?.toFixed(0)} ms`,
+            `${kind.transactionVersion}: first epoch bump, late in ${during}: 1 term ended; nobody led for ${leader.gaps[0]?.toFixed(0)} ms`,
           )
           expect(leader.gaps[0]).toBeLessThan(longestAfterBumpMs)
           expect(second.term).toBeGreaterThan(first.term)
@@ -112,7 +114,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     )
 
     test.concurrent.each(['dropAnswer', 'cutAnswer', 'drop', 'cut'] as const)(
-      'the second mint fails by %s: the retry bumps the epoch only once',
+      'the second epoch bump fails by %s: the retry bumps the epoch only once',
       async (fault) => {
         const { bootstrap } = cluster()
         const role = freshName('mint')
@@ -138,7 +140,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       { during: 'no transaction', ends: false },
       { during: 'a transaction', ends: true },
     ])(
-      'the second mint arrives late, with $during open: it ends the term only during a transaction',
+      'the second epoch bump arrives late, with $during open: it ends the term only during a transaction',
       async ({ during, ends }) => {
         const { bootstrap } = cluster()
         const role = freshName('mint')
@@ -173,7 +175,7 @@ describe.each(kinds())('$name', ({ kind }) => {
           expectTruth(log, 'after', later.told)
           expectTruth(log, 'last', 'done')
           tell(
-            `second mint, late in ${during}: ${leader.terms.length - 1} terms ended; nobody led for ${leader.gaps.map((gap) => gap.toFixed(0)).join()} ms`,
+            `second epoch bump, late in ${during}: ${leader.terms.length - 1} terms ended; nobody led for ${leader.gaps.map((gap) => gap.toFixed(0)).join()} ms`,
           )
           expect(leader.terms.length).toBe(ends ? 2 : 1)
           for (const gap of leader.gaps) expect(gap).toBeLessThan(longestAfterBumpMs)
@@ -184,7 +186,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       },
     )
 
-    test.concurrent('the second mint arrives late, during the first lease transaction: the member contends again', async () => {
+    test.concurrent('the second epoch bump arrives late, during the first lease transaction: the member contends again', async () => {
       const { bootstrap } = cluster()
       const role = freshName('mint')
       await usedBefore(bootstrap, role)
@@ -351,7 +353,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       }
     })
 
-    test.concurrent('the member looks up the token before every retry of a plain mint', async () => {
+    test.concurrent('the member looks up the token before every retry of a plain epoch bump', async () => {
       const { bootstrap } = cluster()
       const role = freshName('mint')
       const proxy = await startFrameProxy(bootstrap)
@@ -375,7 +377,7 @@ describe.each(kinds())('$name', ({ kind }) => {
   })
 })
 
-/** Somebody has committed a transaction of the role and left no lease: the next term takes two mints. */
+/** Somebody has committed a transaction of the role and left no lease: the next term takes two epoch bumps. */
 async function usedBefore(bootstrap: readonly string[], role: string): Promise<void> {
   const stranger = await HandMade.open(bootstrap, role)
   try {

@@ -115,7 +115,7 @@ test('a batch to a partition without records of the transaction is put off with 
   expect(cluster.batches(topic, 0).map(({ control }) => control)).toEqual(['abort'])
 })
 
-test('each state of an end is told, and holds up a mint with 51', async () => {
+test('each state of an end is told, and holds up an epoch bump with 51', async () => {
   const timings = { stateWriteMs: () => 10, markerMs: () => 10, completeMs: () => 10 }
   const { clock, cluster, client } = modelOf({ timings })
   cluster.createTopic(topic)
@@ -136,7 +136,7 @@ test('each state of an end is told, and holds up a mint with 51', async () => {
   expect(await clock.settle(client.bumped('role'))).toEqual(later(idAndEpoch))
 })
 
-test('a marker waits for a partition without a leader, and so does the next mint', async () => {
+test('a marker waits for a partition without a leader, and so does the next epoch bump', async () => {
   const { clock, cluster, client } = modelOf({ brokers: 3 })
   const id = ['a', 'b', 'c', 'd', 'e'].find((name) => cluster.coordinatorOf(name) !== 1) ?? ''
   cluster.createTopic(topic, { replicationFactor: 1 })
@@ -181,7 +181,7 @@ test('an id is brought to an epoch only upward, and with no transaction open', a
   expect(() => cluster.ageTransactionalId('role', 200)).toThrow("'role' has a transaction that is not finished")
 })
 
-test('a mint by hand is a mint, and says why it is none', async () => {
+test('`mint` bumps the epoch, or says why it cannot', async () => {
   const { clock, cluster, client } = modelOf({ timings: { markerMs: () => 50 } })
   cluster.createTopic(topic)
   const idAndEpoch = await cluster.mint('role')

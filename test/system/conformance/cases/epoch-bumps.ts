@@ -1,4 +1,4 @@
-/** InitProducerId: what mints, what repeats, what is refused, and what an exhausted epoch makes (R1, R2, R4). */
+/** InitProducerId: what bumps the epoch, what repeats, what is refused, and what an exhausted epoch makes (R1, R2, R4). */
 import { expect } from 'vitest'
 import { freshName } from '../../../support/kafka-suites.js'
 import { later, noIdAndEpoch } from '../client.js'
@@ -10,7 +10,7 @@ const foreign = 1_000_000_000n
 
 export const bumpCases: readonly ContractCase[] = [
   {
-    name: 'mints epoch 0 for an id that it does not know, and one more each time',
+    name: 'gives epoch 0 for an id that it does not know, and one more each time',
     body: async (client) => {
       const id = freshName('id')
       const first = await client.bumped(id)
@@ -22,7 +22,7 @@ export const bumpCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'mints for the pair that is current, and answers a repetition of that request alike, whatever came between',
+    name: 'bumps the epoch that is current, and responds alike to a repetition of that request, whatever came between',
     body: async (client) => {
       const id = freshName('id')
       const topic = await client.topic()
@@ -53,7 +53,7 @@ export const bumpCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'refuses the previous pair once somebody minted without one',
+    name: 'refuses the previous pair once somebody bumped without expecting one',
     body: async (client) => {
       const id = freshName('id')
       const first = await client.bumped(id)
@@ -62,7 +62,7 @@ export const bumpCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'mints epoch 0 for an id that it does not know, whatever pair was expected',
+    name: 'gives epoch 0 for an id that it does not know, whatever pair was expected',
     body: async (client) => {
       const bumped = await client.bumped(freshName('id'), { producerId: foreign, producerEpoch: 7 })
       expect(bumped.producerEpoch).toBe(0)
@@ -86,7 +86,7 @@ export const bumpCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'answers 51 to a mint over an open transaction until its abort marker is there, then two epochs on',
+    name: 'answers 51 to an epoch bump over an open transaction until its abort marker is there, then two epochs on',
     body: async (client) => {
       const id = freshName('id')
       const topic = await client.topic()
@@ -101,7 +101,7 @@ export const bumpCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'mints in version 1 as in 4',
+    name: 'bumps the epoch in version 1 as in 4',
     body: async (client) => {
       const id = freshName('id')
       const first = await client.bumped(id)

@@ -79,7 +79,7 @@ async function expectNoCommit(client: ContractClient, topic: string): Promise<vo
 
 export const fencingCases: readonly ContractCase[] = [
   {
-    name: 'fences whoever held the id before the last mint, by request and version',
+    name: 'fences whoever held the id before the last epoch bump, by request and version',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       const idAndEpoch = await client.bumped(id)
@@ -90,7 +90,7 @@ export const fencingCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'fences whoever had a transaction open that the mint aborted, and leaves nothing of it to readers',
+    name: 'fences whoever had a transaction open that the epoch bump aborted, and leaves nothing of it to readers',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       const idAndEpoch = await client.bumped(id)
@@ -126,7 +126,7 @@ export const fencingCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'answers 49 for an id that it does not know, and mints it anew',
+    name: 'answers 49 for an id that it does not know, and initializes it anew',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       // One that another id has, so that nothing of it can be guessed from its number.

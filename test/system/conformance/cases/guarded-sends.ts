@@ -163,7 +163,7 @@ export const guardedSendCases: readonly ContractCase[] = [
       }),
   },
   {
-    name: 'takes neither records nor offsets of a leader whose id was minted since',
+    name: 'takes neither records nor offsets of a leader whose epoch was bumped since',
     body: (client) =>
       lead(client, async (scene) => {
         const { leadership, commands, offset } = scene

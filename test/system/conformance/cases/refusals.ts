@@ -143,7 +143,7 @@ export const refusalCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'refuses the holder with 47 behind an idempotent batch of its next epoch, until the mint after next',
+    name: 'refuses the holder with 47 behind an idempotent batch of its next epoch, until the bump after next',
     where: verifiesRecords,
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
@@ -164,7 +164,7 @@ export const refusalCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'never ends a transaction over a partition where somebody wrote under the highest epoch, and mints never again',
+    name: 'never ends a transaction over a partition where somebody wrote under the highest epoch, and never bumps the epoch again',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       const idAndEpoch = await client.bumped(id)

@@ -183,7 +183,7 @@ export const transactionCases: readonly ContractCase[] = [
       })
       const idAndEpoch = await client.bumped(id, undefined, 54_321)
       const bumped = await client.describe(id)
-      // Before 4.1 it is the time of the mint.
+      // Before 4.1 it is the time of the epoch bump.
       const noBegin = isBefore(facts, 4.1) ? expect.any(BigInt) : -1n
       const always = { errorCode: 0, transactionalId: id, timeoutMs: 54_321, ...idAndEpoch }
       expect(bumped).toEqual({ ...always, state: 'Empty', startTimeMs: noBegin, topics: [] })

@@ -65,7 +65,7 @@ test.each([
   ['succeeds', undefined],
   ['is refused as busy', { api: 'InitProducerId', errorCode: 51 }],
   ['is fenced before its first lease', { api: 'AddPartitionsToTxn', errorCode: 90 }],
-] as const)('a stalled mint that %s gives the former leader its head start', async (_, refusal) => {
+] as const)('a stalled epoch bump that %s gives the former leader its head start', async (_, refusal) => {
   const { clock, cluster, terms, startAndStall } = world()
   await startAndStall(3_300)
   if (refusal) cluster.rule({ api: refusal.api, times: 1 }, { do: 'answer', errorCode: refusal.errorCode })
