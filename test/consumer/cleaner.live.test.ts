@@ -125,7 +125,7 @@ describeWithDisk('logs with aborts, lost markers and tombstones', overrides, (cl
         using fresh = await openView(services, view, topic, logs)
         return await fresh.read()
       }
-      using following = await openView(services, view, topic, logs)
+      using tailing = await openView(services, view, topic, logs)
       for (let pass = 1; pass <= passes; pass++) {
         for (const log of logs) {
           await log.grow(30)
@@ -134,7 +134,7 @@ describeWithDisk('logs with aborts, lost markers and tombstones', overrides, (cl
         // Open transactions that have just ended may have released older segments to the cleaner.
         await untilCleaned(folder, logs)
         const before = await readAnew()
-        expect(await following.read(), `${topic} as it was followed`).toEqual(before)
+        expect(await tailing.read(), `${topic} as it was tailed`).toEqual(before)
         for (const log of logs) await log.roll()
         await untilCleaned(folder, logs)
         expect(await readAnew(), `${topic} after pass ${pass}`).toEqual(before)

@@ -1,7 +1,7 @@
 /**
  * What the coordination topic holds of one role, read raw and decoded by the frozen format.
  *
- * It reads with the raw log reader, never with the library's follower, and keeps only what committed readers see.
+ * It reads with the raw log reader, never with the library's tailer, and keeps only what committed readers see.
  */
 
 import { decodeKey, decodeLease, isTombstone } from '../../src/index.js'

@@ -20,7 +20,7 @@ function leadShards(memberId: string, fleet?: Pick<Fleet, 'lead'>): Set<string> 
 }
 
 describe('a drain of the last member', () => {
-  test('is warned of, and every process that follows the fleet says that nobody serves', async () => {
+  test('is warned of, and every process that tails the fleet says that nobody serves', async () => {
     const [one, operator] = [await join('one'), operatorOf()]
     await membersOf(operator)
     await carryOut(one.fleet.drain('one'))

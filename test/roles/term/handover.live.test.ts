@@ -55,7 +55,7 @@ describeOnBothVersions('hand-over by resign', (cluster) => {
     const { bootstrap } = cluster()
     const [first, ...others] = between
     if (first === undefined) throw new Error('nobody to lead first')
-    // It follows the role from before the first lease, so the age of each lease is proven to it.
+    // It tails the role from before the first lease, so the age of each lease is proven to it.
     expect((await observer.describe(role)).state).toBe('vacant')
     await first.acquire(role)
     // Not `ask`, whose wait has a limit: the last campaigns stay unanswered until the suite ends.

@@ -97,7 +97,7 @@ async function lead(given: World = world()): Promise<World & { leadership: Leade
   return { ...given, leadership }
 }
 
-/** The APIs sent since `from` requests had been, without look-ups and the follower's. */
+/** The APIs sent since `from` requests had been, without look-ups and the tailer's. */
 function sentSince(connection: ScriptedConnection, from: number): string[] {
   const quiet = ['Metadata', 'DescribeConfigs', 'FindCoordinator', 'ApiVersions', 'Fetch', 'ListOffsets']
   return connection.seen

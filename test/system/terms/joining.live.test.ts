@@ -1,5 +1,5 @@
 /**
- * A partition that is followed while the long poll of its broker is in flight: its records are read at once, not when that poll ends.
+ * A partition that is tailed while the long poll of its broker is in flight: its records are read at once, not when that poll ends.
  */
 import { describe, expect, test } from 'vitest'
 import { CoordinationClient, rolePartition } from '../../../src/index.js'

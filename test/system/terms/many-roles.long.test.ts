@@ -1,5 +1,5 @@
 /**
- * One client with very many roles: what leading, following and standing by for them costs, that no renewal starves, and how long it takes
+ * One client with very many roles: what leading, tailing and standing by for them costs, that no renewal starves, and how long it takes
  * until another process leads all of them when the first is killed.
  */
 import { setTimeout as delay } from 'node:timers/promises'

@@ -1,6 +1,6 @@
 /**
  * Whoever may write to the coordination topic writes what nobody should: bytes that mean nothing, and leases, tombstones and registrations
- * in others' names. It changes nothing but what docs/operations/security.md admits, and is reported by offset, by who follows and by who
+ * in others' names. It changes nothing but what docs/operations/security.md admits, and is reported by offset, by who tails and by who
  * reads from the start.
  */
 import { setTimeout as delay } from 'node:timers/promises'

@@ -67,7 +67,7 @@ describe('the rules', () => {
 describe('a client', () => {
   useCluster({ ...withOrders, brokers: 3 })
 
-  test('warns of a stopped broker for the topic that it follows, and `verify` says how long it may be away', async () => {
+  test('warns of a stopped broker for the topic that it tails, and `verify` says how long it may be away', async () => {
     const { client, warnings } = watchedClient({ partitions: 1, leaseMs: 900_000 })
     await clock.settle(client.acquire('role'))
     cluster.stopBroker(3)

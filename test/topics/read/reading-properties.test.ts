@@ -1,5 +1,5 @@
 /**
- * Markers and the follower against a small reader of their own kind, on random logs: interleaved producers, aborted and hanging
+ * Markers and the tailer against a small reader of their own kind, on random logs: interleaved producers, aborted and hanging
  * transactions, holes, emptied batches, orphans; served in random pieces by a broker that errs, answers nothing and takes its high
  * watermark back. A failure prints its seed.
  */
@@ -152,7 +152,7 @@ class FickleBroker {
   }
 }
 
-test('the follower delivers the same records as the reference reader, and never reports an end too early', {
+test('the tailer delivers the same records as the reference reader, and never reports an end too early', {
   timeout: 1_800_000,
 }, async () => {
   const numRuns = rounds(500, 20_000)

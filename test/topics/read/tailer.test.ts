@@ -1,4 +1,4 @@
-/** The follower: ends that are proven, joins that do not wait, re-reads, partitions in error, waits that end. */
+/** The tailer: ends that are proven, joins that do not wait, re-reads, partitions in error, waits that end. */
 
 import { describe, expect, test } from 'vitest'
 import type { ApiRequest, ApiResponse, MetadataTopic, Node } from '../../../src/kafka/requests/api-table.js'
@@ -366,7 +366,7 @@ describe('reading to an offset', () => {
     expect(tailer.openTransactions(0).size).toBe(0)
   })
 
-  test('rejects at the deadline, or when the follower closes', async () => {
+  test('rejects at the deadline, or when the tailer closes', async () => {
     const cluster = begin()
     const { tailer, runtime } = cluster
     tailer.tail(0, log().reader)
