@@ -168,25 +168,25 @@ const broken: readonly (readonly [string, Fault, string, string])[] = [
     'a committed record was not read',
   ],
   [
-    'ignores the expected pair',
+    'ignores the expected epoch',
     conditionalBumps((request, _, serve) => serve({ ...request, ...plain })),
     'conditional-mint',
     'a retry raised the epoch again',
   ],
   [
-    'refuses every expected pair',
+    'refuses every expected epoch',
     conditionalBumps((request) => respond(refusalOf(request, 90))),
     'conditional-mint',
     'current epoch was refused',
   ],
   [
-    'answers the expected pair',
+    'returns the expected epoch',
     conditionalBumps((request) => respond({ ...request, errorCode: 0 })),
     'conditional-mint',
     'did not rise',
   ],
   [
-    "hands the rival's pair to a stale one",
+    "hands the rival's epoch to a stale one",
     conditionalBumps((request, isCurrent) =>
       isCurrent ? undefined : respond({ ...request, errorCode: 0, producerEpoch: request.producerEpoch + 1 }),
     ),

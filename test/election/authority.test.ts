@@ -51,7 +51,7 @@ const table: readonly [string, string, readonly ReadRecord[], string, string, nu
   ['an old token after a take-over', '100:5', takenOver, '100:7', 'CompleteCommit', 2, 'superseded'],
   ['the new token after a take-over', '100:7', takenOver, '100:7', 'CompleteCommit', 2, 'current'],
   ['an old token after a resignation', '100:5', resigned, '100:6', 'CompleteCommit', 2, 'superseded'],
-  ['the sealed pair after a resignation', '100:6', resigned, '100:6', 'CompleteCommit', 2, 'unknown'],
+  ['the sealed epoch after a resignation', '100:6', resigned, '100:6', 'CompleteCommit', 2, 'unknown'],
   ['an old token under an id that is gone', '100:5', otherId, '200:0', 'CompleteCommit', 2, 'superseded'],
   ['an old token of a greater id', '300:5', otherId, '200:0', 'CompleteCommit', 2, 'superseded'],
   ['a token that was never issued', '100:99', ours, '100:5', 'CompleteCommit', 2, 'unknown'],

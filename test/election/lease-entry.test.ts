@@ -65,7 +65,7 @@ const terms: readonly [name: string, records: readonly ReadRecord[], term: bigin
     false,
   ],
   [
-    'a pair issued again after the state log was lost: not the old offset',
+    'a token issued again after the state log was lost: not the old offset',
     [lease(10, { token: '100:0', of }), lease(30, { token: '200:0', of }), lease(50, { token: '100:0', of })],
     50n,
     true,
@@ -120,7 +120,7 @@ describe('the term', () => {
     expect(entryOf(state, 'lease')).toMatchObject({ offset: 20n, term: 20n, termExact: false })
   })
 
-  it('of a pair that was left for another and claimed again does not go on', () => {
+  it('of a token that was left for another and claimed again does not go on', () => {
     const records = [
       lease(10, { token: '100:5' }),
       lease(20, { token: '300:0' }),

@@ -44,7 +44,7 @@ const table: readonly [string, readonly ReadRecord[], string, string, number, Lo
   ["a port's lease on version 2, the claim", port, '100:5', 'CompleteCommit', 2, 'stranger'],
   ["a port's lease on version 0, the claim", [lease(10, { token: '100:5' })], '100:5', 'CompleteCommit', 0, 'bump'],
   ["a port's lease on version 0, one above", [lease(10, { token: '100:5' })], '100:6', 'CompleteCommit', 0, 'stranger'],
-  ['our tombstone, the sealed pair', resigned, '100:6', 'CompleteCommit', 2, 'bump'],
+  ['our tombstone, the sealed epoch', resigned, '100:6', 'CompleteCommit', 2, 'bump'],
   ['our tombstone, a rival bumped the epoch', resigned, '100:7', 'Empty', 2, 'stranger'],
   ['our tombstone, a rival committed', resigned, '100:8', 'CompleteCommit', 2, 'stranger'],
   ["a port's tombstone, its own commit", resignedPort, '100:10', 'CompleteCommit', 2, 'bump'],

@@ -71,8 +71,8 @@ describe('lossSeen', () => {
     ['a plain record', lease(20, { token: '100:9', transactional: false })],
     ['a plain tombstone', leaseTombstone(20, { header: '100:9', transactional: false })],
     ['a claim its header does not bear out', lease(20, { token: '100:9', header: '100:8' })],
-    ['a tombstone under my own pair, which only user code can have written', leaseTombstone(20, { header: '100:5' })],
-    ['an unreadable value under my own pair', unreadableLease(20, { header: '100:5' })],
+    ['a tombstone under my own epoch, which only user code can have written', leaseTombstone(20, { header: '100:5' })],
+    ['an unreadable value under my own epoch', unreadableLease(20, { header: '100:5' })],
   ])('asks for a renewal after %s', (_name, record) => {
     expect(lossSeen(fold([mine, record]), held)).toEqual({ kind: 'renew' })
   })

@@ -34,7 +34,7 @@ describe('readRecord', () => {
     expect(registration(8, 'node-1')).toMatchObject({ kind: 'registration', incarnation: undefined })
   })
 
-  it('reads a lease with claim, header pair and term', () => {
+  it('reads a lease with claim, producer id, epoch and term', () => {
     const record = lease(20, { token: '100:3', header: '100:5', term: 17 })
     expect(record).toMatchObject({
       kind: 'lease',

@@ -100,7 +100,7 @@ describe('what counts as a lease (I7, proven lease)', () => {
   const counted = lease(10, { token: '100:5' })
 
   it.each<[string, LeaseOptions]>([
-    ['the claimed pair in the header', { token: '100:6' }],
+    ['the claimed epoch in the header', { token: '100:6' }],
     ['a header epoch above the claim, as other ports have', { token: '100:5', header: '100:9' }],
     ['a named id under the same claim, as after a rotation', { token: '100:5', header: '200:0' }],
     ['a new claim under another named id', { token: '200:0' }],
@@ -111,10 +111,10 @@ describe('what counts as a lease (I7, proven lease)', () => {
   })
 
   it.each<[string, LeaseOptions]>([
-    ['written outside a transaction, even with the right pair', { token: '100:5', transactional: false }],
+    ['written outside a transaction, even with the right epoch', { token: '100:5', transactional: false }],
     ['of a header epoch below the claim', { token: '100:6', header: '100:5' }],
-    ['that claims another pair than its header, and not the last one', { token: '100:6', header: '200:0' }],
-    ['with its own matching pair but not transactional', { token: '300:0', transactional: false }],
+    ['that claims another epoch than its header, and not the last one', { token: '100:6', header: '200:0' }],
+    ['with its own matching epoch but not transactional', { token: '300:0', transactional: false }],
   ])('does not count a lease %s', (_name, options) => {
     const before = fold([counted])
     const applied = applyRecord(before, lease(20, options))
@@ -273,7 +273,7 @@ describe('candidates', () => {
   })
 
   it('of a rotated id count once the look names the new id, the claim standing for itself', () => {
-    // Another port's leader after 32,766 commits: the lease still claims the issued pair.
+    // Another port's leader after 32,766 commits: the lease still claims the issued producer id and epoch.
     const state = applyLookup(fold([lease(10, { token: '100:5', header: '200:3' })], []), lookup(200n, 50)).state
     expect(entryOf(state, 'lease')).toMatchObject({ offset: 10n, header: { producerId: 200n, producerEpoch: 3 } })
     const live = fold([lease(10, { token: '100:5' }), lease(20, { token: '100:5', header: '200:3' })], [100n])

@@ -41,7 +41,7 @@ function run(steps: readonly Step[]): void {
 }
 
 describe('judgeStranger', () => {
-  it('bumps after the pair stood for a second and is still there', () => {
+  it('bumps after the epoch stood for a second and is still there', () => {
     run([
       { at: 10_000, expected: ['wait', 11_002] },
       { at: 11_002, expected: ['wait', 11_004] },
@@ -59,7 +59,7 @@ describe('judgeStranger', () => {
     ])
   })
 
-  it('starts again when the pair moved on', () => {
+  it('starts again when the epoch moved on', () => {
     run([
       { at: 10_000, expected: ['wait', 11_002] },
       { at: 11_002, idAndEpoch: '100:8', expected: ['wait', 12_004] },
@@ -104,7 +104,7 @@ describe('judgeStranger', () => {
     ])
   })
 
-  it('takes an unknown id for a pair of its own', () => {
+  it('takes an unknown id for a producer id and epoch of its own', () => {
     run([
       { at: 10_000, found: false, expected: ['wait', 11_002] },
       { at: 11_002, found: false, expected: ['wait', 11_004] },

@@ -89,7 +89,7 @@ export interface LeaseOptions extends ReceiptOptions {
   readonly member?: string
   /** The claim, `id:epoch`. */
   readonly token?: string
-  /** The batch header's pair; the claim when absent. */
+  /** The batch header's producer id and epoch; the claim when absent. */
   readonly header?: string
   readonly lengthMs?: number
   readonly term?: number

@@ -127,7 +127,7 @@ describe('the order of tokens', () => {
     .tuple(fc.bigInt({ min: 0n, max: 3n }), fc.integer({ min: 0, max: 3 }))
     .map(([producerId, producerEpoch]) => FencingToken.of(producerId, producerEpoch))
 
-  it('is total: antisymmetric, transitive, 0 exactly for equal pairs', () => {
+  it('is total: antisymmetric, transitive, 0 exactly for equal tokens', () => {
     fc.assert(
       fc.property(some, some, some, (a, b, c) => {
         const ab = FencingToken.compare(a, b)

@@ -22,7 +22,7 @@ export interface HandMadeRecord {
 
 export const noIdAndEpoch: ProducerIdAndEpoch = { producerId: -1n, producerEpoch: -1 }
 
-/** `4242:7` as a pair. */
+/** `4242:7` as a producer id and epoch. */
 export function idAndEpochOf(token: string): ProducerIdAndEpoch {
   const [producerId = '', producerEpoch = ''] = token.split(':')
   return { producerId: BigInt(producerId), producerEpoch: Number(producerEpoch) }
@@ -54,7 +54,7 @@ export class HandMade {
     this.#connection.close()
   }
 
-  /** InitProducerId v4: plain, or with the pair that is expected to be current. */
+  /** InitProducerId v4: plain, or with the producer id and epoch that are expected to be current. */
   async bump(
     expected: ProducerIdAndEpoch = noIdAndEpoch,
     timeoutMs: number = 60_000,
@@ -94,7 +94,7 @@ export class HandMade {
     return codes?.[0] ?? -1
   }
 
-  /** Produce v9 of one batch to a partition; without a pair it is written plainly. */
+  /** Produce v9 of one batch to a partition; without a producer id and epoch it is written plainly. */
   async produce(
     idAndEpoch: ProducerIdAndEpoch,
     topic: string,
@@ -161,7 +161,7 @@ export class HandMade {
     return responses?.[0] ?? { errorCode: -1, baseOffset: -1n }
   }
 
-  /** EndTxn. Version 5 and above answers the pair that is valid from then on, as clients of transaction version 2 use it. */
+  /** EndTxn. Version 5 and above answers the producer id and epoch that are valid from then on, as clients of transaction version 2 use it. */
   async endTransaction(
     idAndEpoch: ProducerIdAndEpoch,
     committed: boolean,
@@ -227,7 +227,7 @@ export async function untilIdle<T extends number | { readonly errorCode: number 
   }
 }
 
-/** How many strings stand in front of the pair in each request that names one. */
+/** How many strings stand in front of the producer id and epoch in each request that names them. */
 const stringsBeforeId: Readonly<Record<string, number>> = {
   InitProducerId: 1,
   AddPartitionsToTxn: 1,
@@ -236,7 +236,7 @@ const stringsBeforeId: Readonly<Record<string, number>> = {
   TxnOffsetCommit: 2,
 }
 
-/** The pair that a request names, in the versions that the library sends; undefined for an API that names none. */
+/** The producer id and epoch that a request names, in the versions that the library sends; undefined for an API that names neither. */
 export function idAndEpochIn({
   api,
   body,

@@ -22,7 +22,7 @@ export interface LeaseClaim {
   readonly term?: bigint
 }
 
-/** A lease of `role` that claims `pair`. */
+/** A lease of `role` that claims `idAndEpoch`. */
 export function leaseRecord(role: string, idAndEpoch: ProducerIdAndEpoch, claim: LeaseClaim = {}): HandMadeRecord {
   const grantedAt = BigInt(Date.now())
   const { member = 'hand', lengthMs = 1_000n, term } = claim

@@ -89,7 +89,7 @@ describe('a plain epoch bump', () => {
 })
 
 describe('an epoch bump as a compare-and-swap', () => {
-  test('retries with the same expected pair until it gets the new pair', async () => {
+  test('retries with the same expected epoch until it gets the new epoch', async () => {
     const { connection, coordinators, runtime } = world()
     connection.next('InitProducerId', lost, { errorCode: 51, producerId: -1n, producerEpoch: -1 })
     connection.next('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })
@@ -100,7 +100,7 @@ describe('an epoch bump as a compare-and-swap', () => {
     expect(connection.of('InitProducerId').every(({ channel }) => channel === 'mint')).toBe(true)
   })
 
-  test.each([47, 49, 90])('returns no pair on error %d: another producer bumped the epoch', async (errorCode) => {
+  test.each([47, 49, 90])('returns no epoch on error %d: another producer bumped the epoch', async (errorCode) => {
     const { connection, coordinators } = world()
     connection.next('InitProducerId', { errorCode, producerId: -1n, producerEpoch: -1 })
     expect(await bumpExpecting(coordinators, role, idAndEpoch, 30_000, deadline)).toBeUndefined()

@@ -126,7 +126,7 @@ export function coordinatorsResponse(codeOf: (key: string) => number = () => 0) 
   })
 }
 
-/** Every id has an open transaction under `pair`, but for what `changesOf` says. */
+/** Every id has an open transaction under `idAndEpoch`, but for what `changesOf` says. */
 export function describeResponse(changesOf: (id: string) => Partial<TransactionDescription> = () => ({})) {
   const usual = { errorCode: 0, state: 'Ongoing', timeoutMs: 1, startTimeMs: 0n, topics: [], ...idAndEpoch }
   return ({ request }: SeenRequest<'DescribeTransactions'>): ApiResponse<'DescribeTransactions'> => ({
@@ -134,7 +134,7 @@ export function describeResponse(changesOf: (id: string) => Partial<TransactionD
   })
 }
 
-/** Every partition knows one producer for each argument. By default that is `pair`, with two open records at offset 0. */
+/** Every partition knows one producer for each argument. By default that is `idAndEpoch`, with two open records at offset 0. */
 export function producersResponse(...changes: readonly Partial<ActiveProducer>[]) {
   const producers = changes.map((one) => ({
     ...idAndEpoch,

@@ -153,7 +153,7 @@ describeWithKafka('acquire aborted', { nodes: 1, transactionVersion: 2 }, (clust
       rule.remove()
       rule.release()
       const leadership = await client.acquire(role)
-      expect(leadership.token.producerEpoch, 'one bump, then two over a pair without a lease').toBe(2)
+      expect(leadership.token.producerEpoch, 'one bump, then two over an epoch without a lease').toBe(2)
       expect(outcomes).not.toContain('waiting')
     } finally {
       await client.close()

@@ -93,7 +93,7 @@ async function next({ runtime }: World, watch: Watch, maxMs = 30_000): Promise<L
   return value.value
 }
 
-/** A lease that says it is of the pair that wrote it, committed under a producer id that is not the role's. */
+/** A lease that says it is of the producer id and epoch that wrote it, committed under a producer id that is not the role's. */
 function forge({ cluster, runtime }: World): Promise<void> {
   return commitAsStranger(cluster, runtime, ({ producerId, producerEpoch }) => {
     const token = FencingToken.of(producerId, producerEpoch)

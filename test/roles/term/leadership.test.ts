@@ -631,7 +631,7 @@ describe('a loss that the log shows', () => {
 })
 
 describe('resigning', () => {
-  test('finishes what waits, seals with the own pair, and buries lease and registration in one transaction', async () => {
+  test('finishes what waits, seals with the own epoch, and buries lease and registration in one transaction', async () => {
     const { runtime, leadership, connection } = await lead()
     const from = connection.seen.length
     const sent = watched(leadership.send(job('a')))

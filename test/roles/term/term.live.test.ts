@@ -110,7 +110,7 @@ describeWithKafka('a term', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     expect(await leader.call({ do: 'resign', role })).toBe('resigned')
     const last = (await leaseRecords(bootstrap, '__coordination_state', role)).at(-1)
     expect(last !== undefined && isTombstone(last.value)).toBe(true)
-    // The tombstone is written under the sealed pair: the token was dead before it.
+    // The tombstone is written under the sealed epoch: the token was dead before it.
     expect(last === undefined ? undefined : batchIdAndEpoch(last)).not.toBe(token)
 
     const next = await leader.acquire(role)

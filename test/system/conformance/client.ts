@@ -458,7 +458,7 @@ export function idAndEpochOf({ producerId, producerEpoch }: ProducerIdAndEpoch):
   return { producerId, producerEpoch }
 }
 
-/** The pair of the next epoch, or of a further one. */
+/** The same producer id with the next epoch, or a further one. */
 export function later({ producerId, producerEpoch }: ProducerIdAndEpoch, by: number = 1): ProducerIdAndEpoch {
   return { producerId, producerEpoch: producerEpoch + by }
 }

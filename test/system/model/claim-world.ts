@@ -38,7 +38,7 @@ type Phase =
 
 export interface Claimer {
   readonly id: MemberId
-  /** The pair that its coordinator takes. */
+  /** The producer id and epoch that its coordinator takes. */
   readonly idAndEpoch: ProducerIdAndEpoch
   /** What the coordinator knows of its transaction. No other begins before the marker is written. */
   readonly transaction: 'none' | 'open' | 'committing' | 'aborting'

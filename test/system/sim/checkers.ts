@@ -102,7 +102,7 @@ function toldTooEarly(history: History, leases: readonly CommittedLease[]): stri
   })
 }
 
-/** A write that was committed after a newer pair of its role had been handed out. */
+/** A write that was committed after a newer epoch of its role had been handed out. */
 function staleWrites(history: History, writes: readonly CommittedWrite[]): string[] {
   return writes.flatMap((write) => {
     // A port's record carries no stamp.
@@ -317,7 +317,7 @@ function unreadSuccessors(world: World): string[] {
   })
 }
 
-/** No description calls a pair current that was dead before it was asked, nor superseded one that nothing came after. */
+/** No description calls an epoch current that was dead before it was asked, nor superseded one that nothing came after. */
 function falseDescriptions(history: History): string[] {
   return history.descriptions.flatMap(({ role, from, status, newest }) => {
     if (status.authority === 'unknown' || status.token === undefined) return []

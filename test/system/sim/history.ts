@@ -50,7 +50,7 @@ export interface SentBump {
   readonly confirmedIds: readonly bigint[]
 }
 
-/** A pair that a coordinator handed out, and how far the logs were then. */
+/** A producer id and epoch that a coordinator handed out, and how far the logs were then. */
 export interface Bumped {
   readonly role: string
   readonly token: string
@@ -74,7 +74,7 @@ export interface Description {
   readonly from: number
   readonly to: number
   readonly status: LeadershipStatus
-  /** The pair that the coordinator took for the newest when the status was told. */
+  /** The epoch that the coordinator took for the newest when the status was told. */
   readonly newest: string | undefined
 }
 

@@ -42,7 +42,7 @@ export interface LifeOptions {
   readonly onSuperseded: (life: MemberLife, role: string) => void
   /** A member sends a request; called before it is on its way. */
   readonly onRequest: (life: MemberLife, api: ApiName) => void
-  /** The pair that the coordinator takes for a role's newest. */
+  /** The producer id and epoch that the coordinator takes for a role's newest. */
   readonly idAndEpochOf: (role: string) => string | undefined
   /** Rising over all lives: what `sendOffsets` commits. */
   readonly nextOffset: () => number
@@ -187,7 +187,7 @@ export class MemberLife {
     }
   }
 
-  /** A holder never bumps the epoch of its own role plainly: its seal names the pair that it expects (I3, own token). */
+  /** A holder never bumps the epoch of its own role plainly: its seal names the epoch that it expects (I3, own token). */
   #trackRequest(request: ApiRequest<ApiName>): void {
     const { history, clock, memberId } = this.#options
     const life = this.process.name

@@ -130,7 +130,7 @@ export class PortMember {
   }
 
   /**
-   * A stock client aborts once more before it gives up, and goes on with the pair that it is handed. What matters is what its successor did
+   * A stock client aborts once more before it gives up, and goes on with the epoch that it is handed. What matters is what its successor did
    * last at that moment, so this one comes at several: a seed has few such clients.
    */
   async #abortLate(idAndEpoch: ProducerIdAndEpoch): Promise<ProducerIdAndEpoch | undefined> {

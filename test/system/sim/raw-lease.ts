@@ -8,7 +8,7 @@ export interface CommittedLease {
   readonly role: string
   readonly offset: bigint
   readonly markerOffset: bigint
-  /** The pair that the lease claims; of a tombstone the one that wrote it. */
+  /** The producer id and epoch that the lease claims; of a tombstone the one that wrote it. */
   readonly token: string
   /** Undefined for a tombstone. */
   readonly member: string | undefined
@@ -40,9 +40,9 @@ export function* decided(
 }
 
 /**
- * The leases of one partition in log order; forged ones, whose batch no holder of the claimed pair can have written, are left out.
+ * The leases of one partition in log order; forged ones, whose batch no holder of the claimed producer id and epoch can have written, are left out.
  *
- * After a rotation, a port renews its old pair under a new producer id (I7, proven lease). Such a renewal counts if `hasHadId`
+ * After a rotation, a port renews its old token under a new producer id (I7, proven lease). Such a renewal counts if `hasHadId`
  * knows the new id as the role's.
  */
 export function committedLeases(
@@ -79,7 +79,7 @@ export function committedLeases(
 }
 
 /**
- * Whether one of the role's producer ids has committed this lease, whichever pair it claims. An observer that finds no earlier
+ * Whether one of the role's producer ids has committed this lease, whichever producer id and epoch it claims. An observer that finds no earlier
  * lease accepts such a one, as when the abort of a port's first lease has rotated its id (I7, proven lease).
  */
 export function isCommittedByRole(

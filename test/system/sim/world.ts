@@ -296,7 +296,7 @@ export class World {
 
   /**
    * Records the epochs issued since the last request: by the coordinator's word and not by the response, which may be held up while others bump.
-   * A pair that was not used yet has no transaction.
+   * An epoch that was not used yet has no transaction.
    */
   #trackBumps(): void {
     for (const role of this.setting.roles) {

@@ -147,7 +147,7 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
       readonly bootstrap: readonly string[]
       readonly clients: LiveClients
       readonly leadership: Leadership
-      /** The leader's pair. */
+      /** The leader's producer id and epoch. */
       readonly idAndEpoch: ProducerIdAndEpoch
     }
 
@@ -190,11 +190,11 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
           withoutProducerId(bootstrap, topic, { key: leaseKey(role), value: null }),
       },
       {
-        what: "lease in another id's transaction, claiming the holder's pair",
+        what: "lease in another id's transaction, claiming the holder's token",
         forge: (scene) => byAnotherId(scene, () => leaseRecord(scene.role, scene.idAndEpoch, mallory)),
       },
       {
-        what: "lease in another id's transaction, claiming that id's own pair",
+        what: "lease in another id's transaction, claiming that id's own token",
         forge: (scene) => byAnotherId(scene, (own) => leaseRecord(scene.role, own, mallory)),
       },
       {

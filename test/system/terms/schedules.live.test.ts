@@ -384,7 +384,7 @@ function fetched(proxy: FrameProxy, role: string): Promise<void> {
   })
 }
 
-/** A lease as a member without our headers writes it: an hour long, under the pair. */
+/** A lease as a member without our headers writes it: an hour long, under the producer id and epoch. */
 function leaseOf(
   role: string,
   { producerId, producerEpoch }: ProducerIdAndEpoch,

@@ -167,7 +167,7 @@ describe.each(kinds())('$name', ({ kind }) => {
               await transaction.send(oneRecord(guarded, 'after'))
             }),
           )
-          // The broker compares the pair between transactions only: over an open one, any expected pair of the producer id aborts it.
+          // The broker compares the epoch between transactions only: over an open one, any expected epoch of the producer id aborts it.
           expect(later.told).toBe(ends ? 'failed' : 'done')
           await (await leader.current()).send(oneRecord(guarded, 'last'))
           const log = await readCommittedLog(bootstrap, guarded)

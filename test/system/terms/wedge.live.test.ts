@@ -22,7 +22,7 @@ const highestEpoch = 32_767
 /** The message of a wedge comes after five seconds. */
 const longestWedgeMs = 10 * 5_000
 
-/** An idempotent batch in the name of `pair`, outside any transaction, as whoever may WRITE on the topic can send it. */
+/** An idempotent batch in the name of `idAndEpoch`, outside any transaction, as whoever may WRITE on the topic can send it. */
 async function forgeAs(
   bootstrap: readonly string[],
   idAndEpoch: ProducerIdAndEpoch,

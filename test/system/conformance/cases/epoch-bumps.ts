@@ -36,7 +36,7 @@ export const bumpCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'refuses a pair that is older, later or of another producer id, with 90 and in version 3 with 47',
+    name: 'refuses an expected epoch that is older, later or of another producer id, with 90 and in version 3 with 47',
     body: async (client) => {
       const id = freshName('id')
       const first = await client.bumped(id)
@@ -53,7 +53,7 @@ export const bumpCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'refuses the previous pair once somebody bumped without expecting one',
+    name: 'refuses the previous epoch once somebody bumped without expecting one',
     body: async (client) => {
       const id = freshName('id')
       const first = await client.bumped(id)
@@ -62,7 +62,7 @@ export const bumpCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'gives epoch 0 for an id that it does not know, whatever pair was expected',
+    name: 'gives epoch 0 for an id that it does not know, whatever epoch was expected',
     body: async (client) => {
       const bumped = await client.bumped(freshName('id'), { producerId: foreign, producerEpoch: 7 })
       expect(bumped.producerEpoch).toBe(0)
@@ -70,7 +70,7 @@ export const bumpCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'aborts an open transaction even for a pair that it refuses afterwards',
+    name: 'aborts an open transaction even for an epoch that it refuses afterwards',
     body: async (client) => {
       const id = freshName('id')
       const topic = await client.topic()

@@ -11,7 +11,7 @@ interface Standing {
   readonly topic: string
 }
 
-/** Every code that a holder of `pair` is told, by request and version. */
+/** Every code that a holder of `idAndEpoch` is told, by request and version. */
 async function codesOf(client: ContractClient, { id, idAndEpoch, topic }: Standing): Promise<Record<string, number>> {
   const { other, facts } = client.target
   const node = await client.coordinator(id)
@@ -139,7 +139,7 @@ export const fencingCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'fences a pair of a later epoch, answers 49 to one of another producer id and 42 without a transactional id',
+    name: 'fences a later epoch, answers 49 to another producer id and 42 without a transactional id',
     body: async (client) => {
       const [id, topic, group] = [freshName('id'), await client.topic(), freshName('group')]
       const idAndEpoch = await client.bumped(id)
@@ -185,7 +185,7 @@ export const fencingCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'raises the epoch with every EndTxn 5, and the pair before it is fenced',
+    name: 'raises the epoch with every EndTxn 5, and the epoch before it is fenced',
     where: (facts) => facts.transactionVersion === 2,
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
@@ -223,7 +223,7 @@ export const fencingCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'lets the pair before a fence be swapped where its transaction.version is 2, and refuses it where it is 0',
+    name: 'lets the epoch before a fence be swapped where its transaction.version is 2, and refuses it where it is 0',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       const idAndEpoch = await client.bumped(id)

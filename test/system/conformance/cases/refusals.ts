@@ -104,7 +104,7 @@ export const refusalCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'refuses a transactional batch of a pair without its id with 53, and under another id',
+    name: 'refuses a transactional batch without its transactional id with 53, and under another id',
     body: async (client) => {
       const [id, other, topic] = [freshName('id'), freshName('id'), await client.topic()]
       const idAndEpoch = await client.bumped(id)

@@ -167,7 +167,7 @@ export const transactionCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'tells of each state its pair, timeout, begin and partitions',
+    name: 'tells of each state its producer id, epoch, timeout, begin and partitions',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic({}, { partitions: 2 })]
       const { facts, runtime } = client.target
