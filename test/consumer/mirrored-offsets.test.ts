@@ -38,7 +38,7 @@ test.each([
   [190n, 'mandate-landmark other 1:2:3 partitions=1', 10, 'skips'],
   [190n, 'mandate-count other partitions=1', 10, 'skips'],
 ])(
-  "the offset %i with the mark '%s' wins over the position 20, with a warning",
+  "the offset %i with the metadata '%s' wins over the position 20, with a warning",
   async (offset, offsetMetadata, count, effect) => {
     write(0, numbers(20))
     await read()

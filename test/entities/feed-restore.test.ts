@@ -218,7 +218,7 @@ describe('a restore on a mirrored cluster', { timeout: 60_000 }, () => {
     'mandate other AAAA __coordination_fleet partitions=2',
     'mandate-landmark other 1:2:3 __coordination_fleet partitions=2',
     'mandate-count other __coordination_fleet partitions=2',
-  ])("does not take an offset with the mark '%s' for a reset", async (offsetMetadata) => {
+  ])("does not take an offset with the metadata '%s' for a reset", async (offsetMetadata) => {
     await applyFour()
     const { text } = await exported({}, 'accounts')
     const later = Array.from({ length: 50 }, () => Math.ceil(clock.wallNow()))

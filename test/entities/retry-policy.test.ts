@@ -144,7 +144,7 @@ test('a deploy without the policy ends its pauses', async () => {
   await until(() => tries.length > 1, 3_000)
 })
 
-test('health says that the mark has lapsed behind over 500 waiting messages, and when it holds again', async () => {
+test('health says that the watermark has lapsed behind over 500 waiting messages, and when it holds again', async () => {
   const accounts = await served(undefined, {}, defineAccount({ partitions: 1, retry: { pausesMs: [100_000], giveUp } }))
   await send(accounts, failing, ...Array<number>(600).fill(script(() => undefined)))
   await clock.settle(accounts.get('carol').run(script((_, turn) => turn.send(Account.message('dave').deposit(1)))))

@@ -26,7 +26,7 @@ function once(matches: (text: string) => boolean, act: () => Promise<unknown>): 
   }
 }
 
-test('leaves out marks, attempts, and all that is stopped, void, discarded or misplaced', async () => {
+test('leaves out watermarks, attempts, and all that is stopped, void, discarded or misplaced', async () => {
   const { client } = await member('first')
   const topicId = topicIdOf(internalsOf(client).services.cluster, stateTopic) ?? ''
   await clock.settle(client.close())

@@ -88,7 +88,7 @@ describeWithDisk('erasure', quickCleaner, (cluster, folder) => {
       const later = { afterMs: 3_600_000 }
       if (kind === 'received') {
         await erika.send(fleet.message('erika', secret))
-        // The mark that follows a receipt is the partition's last write. It could end the segment by chance.
+        // The watermark that follows a receipt is the partition's last write. It could end the segment by chance.
         await vi.waitFor(() => expect(holds(topic, '/received')).toBe(true), longWait)
       } else if (kind === 'timer') await erika.update((_, turn) => turn.setTimer('remind', secret, later))
       else {

@@ -270,7 +270,7 @@ describe('a named timer', () => {
     expect(await notesAfter(70_000)).toEqual([`${name}:expire`, `${neighbour}:far`])
   })
 
-  test('that is overdue and waits is never covered by a mark', async () => {
+  test('that is overdue and waits is never covered by a watermark', async () => {
     const gate = deferred<void>()
     const receive: Receive = async (state, body, turn) => {
       if (body === 'slow') await gate.promise

@@ -35,7 +35,7 @@ for (const { name: kindName, kind } of kinds()) {
           const ofMessages = records.filter(({ key }) => String(key).startsWith('/m/'))
           const deleted = ofMessages.filter(({ value }) => value === null)
           expect(deleted).toHaveLength(count)
-          // A slow run lasts long enough for the owner to write its mark.
+          // A slow run lasts long enough for the owner to write its watermark.
           const states = records.filter(({ key }) => !/^\/(m\/|received$)/.test(String(key)))
           const bodies = Object.fromEntries(states.map(({ key, value }) => [String(key), JSON.parse(String(value))]))
           return { sent: ofMessages.filter(({ value }) => value !== null), deleted, bodies }

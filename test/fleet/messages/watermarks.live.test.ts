@@ -1,4 +1,4 @@
-/** Marks on a real broker. `system/stale-replicas` has the replica that really is stale, which needs three brokers. */
+/** Message watermarks on a real broker. `system/stale-replicas` has the replica that really is stale, which needs three brokers. */
 import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { eventually } from '../../support/eventually.js'
@@ -9,10 +9,10 @@ import { committedRecords } from '../../support/live-member.js'
 import { storeStoppedMessage } from './stopped.js'
 
 describe.each(kinds())('$name', ({ kind }) => {
-  describeWithKafka('a message below the mark', kind, (cluster) => {
+  describeWithKafka('a message below the message watermark', kind, (cluster) => {
     const liveClient = useLiveClients(cluster)
 
-    test("stays stopped under each new owner's mark, while later messages are received", async () => {
+    test("stays stopped under each new owner's watermark, while later messages are received", async () => {
       const name = freshName('marks')
       const operator = liveClient()
       await storeStoppedMessage(operator, name)

@@ -1,4 +1,4 @@
-/** A message that a stale replica brings back is stopped by the mark, and no pending message ever is. */
+/** A message that a stale replica brings back is stopped by the watermark, and no pending message ever is. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
@@ -146,7 +146,7 @@ describe('a message that comes back', () => {
   })
 })
 
-describe('marks', () => {
+describe('watermarks', () => {
   useCluster(withOrders)
 
   test('cost no write while nothing is received, or in a fleet without receive', async () => {
@@ -262,10 +262,10 @@ describe('marks', () => {
   })
 })
 
-describe('a message that is pending when a mark is written is still received', () => {
+describe('a message that is pending when a watermark is written is still received', () => {
   useCluster(withOrders)
 
-  /** Resolves half a second before the member's second mark, which a receipt of the neighbour makes necessary. */
+  /** Resolves half a second before the member's second watermark, which a receipt of the neighbour makes necessary. */
   async function beforeWatermark(receive: Receive, options: PodOptions = {}): Promise<Pod> {
     const a = await receiving('a', { receive, ...options })
     await send(a, neighbour, ['first'])
@@ -331,7 +331,7 @@ describe('a message that is pending when a mark is written is still received', (
     expect(notesOfName()).toEqual(['fetched'])
   })
 
-  test('if it is due just after the mark', async () => {
+  test('if it is due just after the watermark', async () => {
     await send(await beforeWatermark(note), name, ['soon'], 2_000)
     await passWatermark()
     await clock.advance(5_000)
@@ -346,7 +346,7 @@ describe('a message that is pending when a mark is written is still received', (
       await transaction.send(a.fleet.message(name, 'earlier', { afterMs: 1 }))
       await gate.promise
     })
-    // The open transaction hides the mark from `marks`.
+    // The open transaction hides the watermark from `watermarks`.
     await clock.advance(1_000)
     expect(notesOfName()).toEqual([])
     gate.resolve()
@@ -375,13 +375,13 @@ describe('while a broker is away', () => {
     return a
   }
 
-  test('marks go on if enough replicas are in sync', async () => {
+  test('watermarks go on if enough replicas are in sync', async () => {
     await afterReceipt(2)
     await clock.advance(10_000)
     expect(watermarks()).toHaveLength(1)
   })
 
-  test('a mark waits for enough replicas, and holds up no renewal', async () => {
+  test('a watermark waits for enough replicas, and holds up no renewal', async () => {
     const a = await afterReceipt(3)
     await clock.advance(60_000)
     expect([watermarks(), a.warnings]).toEqual([[], []])
@@ -390,7 +390,7 @@ describe('while a broker is away', () => {
     expect(watermarks()).toHaveLength(1)
   })
 
-  test('an owner leaves at once without a mark that too few replicas would get', async () => {
+  test('an owner leaves at once without a watermark that too few replicas would get', async () => {
     const a = await afterReceipt(3)
     const leftAt = clock.monotonicNow()
     await clock.settle(a.client.close())
@@ -398,7 +398,7 @@ describe('while a broker is away', () => {
   })
 })
 
-test('for any history, a mark covers all that the last one did, and nothing that is pending', () => {
+test('for any history, a watermark covers all that the last one did, and nothing that is pending', () => {
   const step = fc.record({
     sent: fc.nat(700),
     longestMs: fc.constantFrom(0, 0, 3, 40_000),

@@ -6,7 +6,7 @@ import { isServed } from './wallet-history.js'
 
 /** A member writes these once, outside any term. */
 const layoutKeys: readonly string[] = ['/partitions', '/placement']
-/** Each partition of a definition has a mark, which stays true whoever writes it and however late. */
+/** Each partition of a definition has a watermark, which stays true whoever writes it and however late. */
 const watermarkKey = '/received'
 /** Longer than the `idleMs` of every pod. */
 const surelyIdleMs = 2 * Math.max(...partitionProfiles.map(({ idleMs }) => idleMs))

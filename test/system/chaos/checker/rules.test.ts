@@ -198,7 +198,7 @@ test('the sample run is clean', () => {
   expect(violationsOf(historyOf({ ...alone, minutes: 1 }))).toEqual([])
 })
 
-test('the marks of two partitions are not taken for a wallet', () => {
+test('the watermarks of two partitions are not taken for a wallet', () => {
   const marks = [0, 1].map((partition) => ({ ...stored(73, tokens.walletsB, 70, '/received'), partition }))
   expect(violationsOf(historyOf({ ...partitionRun, followed: [...partitionRun.followed, ...marks] }))).toEqual([])
 })

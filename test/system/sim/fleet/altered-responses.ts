@@ -49,7 +49,7 @@ export class LostRecords {
   }
 }
 
-/** A member that does not learn the state topic's id neither reads nor writes marks, as one of release 0.4.0. */
+/** A member that does not learn the state topic's id neither reads nor writes watermarks, as one of release 0.4.0. */
 export function withoutStateTopicId<Outcome extends ServedOutcome>(outcome: Outcome): Outcome {
   if (outcome.kind !== 'response') return outcome
   const response = outcome.response as ServedResponse<'Metadata'>

@@ -27,9 +27,9 @@ import {
 } from './messages/calm.js'
 import {
   bringsMessagesBack,
+  coversAllReceipts,
   discardsOneStopped,
   leavesAfterReceipt,
-  marksAllReceipts,
   replacesOld,
   reportsStopped,
   sendsLateTimer,
@@ -93,19 +93,19 @@ const stepsOfMessages: Steps = {
   'all those timers are received': receivesAllButStuck,
   'entities with a vice stop no other': withstandsSiege,
   'the members of 0.4.0 are replaced': replacesOld,
-  'writes wait for their topics across a mark': waitsAcrossWatermark,
+  'writes wait for their topics across a watermark': waitsAcrossWatermark,
   'their messages are received': receivesAllButStuck,
-  'marks cover all receipts': marksAllReceipts,
+  'watermarks cover all receipts': coversAllReceipts,
   'the partitions are shared evenly again': sharesEvenly,
   'each member indexes its own partitions and no others': indexesOwnPartitions,
-  'a timer is sent that is due after the next mark': sendsLateTimer,
+  'a timer is sent that is due after the next watermark': sendsLateTimer,
   'a stale replica brings messages back, and new members read it': bringsMessagesBack,
   'the new members share the partitions evenly': sharesEvenly,
   'each member counts its stopped messages, and says so': reportsStopped,
   'an operator discards one of them': discardsOneStopped,
   'the others stay stopped': reportsStopped,
   'a further message is received, and all members leave': leavesAfterReceipt,
-  'their last marks cover all receipts': marksAllReceipts,
+  'their last watermarks cover all receipts': coversAllReceipts,
 }
 
 const stepsOfLifecycles: Steps = {

@@ -47,7 +47,7 @@ export class FleetLife {
   readonly vices: Vices
   /** The member has no `receive`, as an older version of the service. */
   readonly isDeaf: boolean
-  /** As one of release 0.4.0, the member neither reads nor writes marks, and its `forget` leaves named timers. */
+  /** As one of release 0.4.0, the member neither reads nor writes watermarks, and its `forget` leaves named timers. */
   readonly isOld: boolean
   /** Calls of the API that have no answer yet. */
   readonly unsettled: Set<{ readonly subcommand: string }> = new Set()

@@ -110,7 +110,7 @@ export async function writesTimersAlone(world: FleetWorld): Promise<boolean> {
 
 /**
  * One entity forgets itself with a timer that is soon due, and is made again. Another keeps such a timer. All members
- * write their last marks, and new ones read a replica that lacks the tombstones of the timers that those marks cover.
+ * write their last watermarks, and new ones read a replica that lacks the tombstones of the timers that those watermarks cover.
  */
 export async function bringsTimersBack(world: FleetWorld): Promise<boolean> {
   if (!world.isByPartition) return true

@@ -138,7 +138,7 @@ function wronglySent(
   })
 }
 
-/** No mark covers a record of timers before the next one is committed. */
+/** No watermark covers a record of timers before the next one is committed. */
 function voidedByWatermarks(entity: string, world: FleetWorld): readonly string[] {
   const partition = world.partitionOf(entity)
   const keys = [timersKeyOf(entity), leftTimersKeyOf(entity)]
@@ -149,6 +149,6 @@ function voidedByWatermarks(entity: string, world: FleetWorld): readonly string[
     if (record === undefined || first === undefined) return []
     if (watermark.except.includes(Number(record.offset))) world.counts.note('mark: excepts named timers')
     if (!isCovered({ record, dueAt: first.dueAt }, watermark)) return []
-    return [`the mark at ${watermark.record.offset} voids the timers of ${entity} at ${record.offset}`]
+    return [`the watermark at ${watermark.record.offset} voids the timers of ${entity} at ${record.offset}`]
   })
 }

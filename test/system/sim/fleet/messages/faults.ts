@@ -78,7 +78,7 @@ const allDown: Fault = (world) => {
 const discards: Fault = (world) =>
   discardWhere(world, ({ letter }) => letter.kind === 'bad' || world.random() < 0.3) > 0 ? nothing : undefined
 
-/** A copy of a topic has such a mark. If it counted, it would stop all pending messages. */
+/** A copy of a topic has such a watermark. If it counted, it would stop all pending messages. */
 const foreignWatermark: Fault = (world) => {
   const partition = loggedMessages(world).findLast(({ deletions }) => deletions.length > 0)?.partition
   if (partition === undefined) return undefined
@@ -88,7 +88,7 @@ const foreignWatermark: Fault = (world) => {
     partition,
     offset: world.append(partition, watermarkKey, JSON.stringify(watermark)),
   })
-  world.tell(`partition ${partition} gets the mark of another topic`)
+  world.tell(`partition ${partition} gets the watermark of another topic`)
   return nothing
 }
 

@@ -49,7 +49,7 @@ export interface MessageHistory {
   readonly refusals: number[]
   /** The keys of the messages whose discard was requested. */
   readonly discards: Set<string>
-  /** Where marks lie that name another topic. */
+  /** Where watermarks lie that name another topic. */
   readonly foreignWatermarks: { readonly partition: number; readonly offset: bigint }[]
 }
 

@@ -8,9 +8,9 @@ import { sendAsFirst } from './calm.js'
 import { requestDiscard } from './discards.js'
 import { type LoggedMessage, loggedMessages } from './log.js'
 import type { ChosenLetter } from './senders.js'
-import { isCovered, unmarkedReceipts, watermarksIn } from './watermarks.js'
+import { isCovered, uncoveredReceipts, watermarksIn } from './watermarks.js'
 
-/** A member of 0.4.0 knows no mark, so it would receive the messages again. */
+/** A member of 0.4.0 knows no watermark, so it would receive the messages again. */
 export async function replacesOld(world: FleetWorld): Promise<boolean> {
   const old = world.living.filter(({ isOld }) => isOld)
   world.counts.note('member: of 0.4.0', old.length)
@@ -19,7 +19,7 @@ export async function replacesOld(world: FleetWorld): Promise<boolean> {
 }
 
 /**
- * Until the next mark, one idle entity after the other has a receipt whose write waits for its topic, and a message behind
+ * Until the next watermark, one idle entity after the other has a receipt whose write waits for its topic, and a message behind
  * it. The seeds include all with a synchronous `receive`.
  */
 export async function waitsAcrossWatermark(world: FleetWorld): Promise<boolean> {
@@ -46,11 +46,11 @@ export async function waitsAcrossWatermark(world: FleetWorld): Promise<boolean> 
   return true
 }
 
-export function marksAllReceipts(world: FleetWorld): boolean {
-  return unmarkedReceipts(world).length === 0
+export function coversAllReceipts(world: FleetWorld): boolean {
+  return uncoveredReceipts(world).length === 0
 }
 
-/** The timer lies below the offset of the mark that follows the receipt, and is due after that mark's time. */
+/** The timer lies below the offset of the watermark that follows the receipt, and is due after that watermark's time. */
 export async function sendsLateTimer(world: FleetWorld): Promise<boolean> {
   if (world.setting.seed % 3 !== 1) return true
   const letter = plainLetter(world)
@@ -86,7 +86,7 @@ export function discardsOneStopped(world: FleetWorld): boolean {
   return true
 }
 
-/** No mark is due yet when the members leave, so only their last ones can cover this receipt. */
+/** No watermark is due yet when the members leave, so only their last ones can cover this receipt. */
 export async function leavesAfterReceipt(world: FleetWorld): Promise<boolean> {
   if ((await sendAsFirst(world, [plainLetter(world)])) === undefined) return false
   while (loggedMessages(world).some(({ deletions }) => deletions.length === 0)) await sleep(world.clock, 100)

@@ -1,4 +1,4 @@
-/** Holds the marks in the raw state topic against its messages. It reads them without the library's code. */
+/** Holds the watermarks in the raw state topic against its messages. It reads them without the library's code. */
 import { type Committed, textOf } from '../ledger.js'
 import type { FleetWorld } from '../world.js'
 import { type LoggedMessage, loggedMessages, recordsIn } from './log.js'
@@ -33,8 +33,8 @@ export function isCovered(
   )
 }
 
-/** The received messages that the newest mark of their partition does not cover. */
-export function unmarkedReceipts(world: FleetWorld): readonly LoggedMessage[] {
+/** The received messages that the newest watermark of their partition does not cover. */
+export function uncoveredReceipts(world: FleetWorld): readonly LoggedMessage[] {
   const received = loggedMessages(world).filter(({ deletions }) => deletions[0]?.isDiscard === false)
   const newest = Array.from({ length: world.setting.statePartitions }, (_, partition) => {
     const watermark = watermarksIn(world, partition).at(-1)
@@ -51,7 +51,7 @@ export function wrongWatermarks(messages: readonly LoggedMessage[], world: Fleet
       const before = watermarks[index - 1]
       const flaw = flawOf(watermark, isReplaced(world, partition, before, watermark) ? undefined : before, own)
       world.counts.note(watermark.except.length > 0 ? 'mark: with exceptions' : 'mark: without exceptions')
-      return flaw === undefined ? [] : [`the mark at ${watermark.record.offset} of partition ${partition} ${flaw}`]
+      return flaw === undefined ? [] : [`the watermark at ${watermark.record.offset} of partition ${partition} ${flaw}`]
     })
   }).flat()
 }
@@ -71,7 +71,7 @@ function flawOf(
   return watermark.except.length > maxExceptions ? `has ${watermark.except.length} exceptions` : undefined
 }
 
-/** Whether the mark of another topic follows this one, before the next. */
+/** Whether the watermark of another topic follows this one, before the next. */
 function isReplaced(
   { history }: FleetWorld,
   partition: number,
