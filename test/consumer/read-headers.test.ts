@@ -59,7 +59,7 @@ test('a message has the headers that plain decoding and grouping give, whatever 
 })
 
 test('a malformed name is not taken for an earlier name whose character codes are its bytes', async () => {
-  // Among so many pairs, some have both names in one slot of the reader's table of recent names.
+  // Among so many pairs, some have both names in one bucket of the reader's table of recent names.
   const names = Array.from(
     { length: 96 * 16 },
     (_, at) => `é${String.fromCharCode(32 + (at % 96), 32 + 6 * Math.floor(at / 96))}z`,

@@ -137,7 +137,7 @@ describe('evaluate', () => {
     expect(waits).toBeGreaterThan(100)
   })
 
-  it('takes back no turn: a slot that has come stays, and what no time made stays', () => {
+  it('takes back nothing: a challenge time that has come stays, and what no time made stays', () => {
     const counts = { register: 0, superseded: 0, challengeAt: 0, privilege: 0 }
     fc.assert(
       fc.property(scene, fc.boolean(), fc.nat({ max: 200_000 }), ({ state, self, now }, isRegistered, later) => {
@@ -151,7 +151,7 @@ describe('evaluate', () => {
           counts.challengeAt++
           expect(then).toEqual(evaluation)
         } else if (evaluation.decision !== 'wait') {
-          // What a live lease gives ends with it: then there is the slot or the wait for it.
+          // What a live lease gives ends with it: then there is the challenge time or the wait for it.
           counts.privilege++
           const isSame = then.decision === evaluation.decision
           expect(isSame || then.decision === 'wait' || (then.decision === 'challenge' && then.by === 'schedule')).toBe(
@@ -205,7 +205,7 @@ describe('evaluate', () => {
   })
 })
 
-describe('slots', () => {
+describe('challenge times', () => {
   it('never fall with the rank, keep the stagger, and never precede what they rest on', () => {
     fc.assert(
       fc.property(scene, ({ state, self }) => {

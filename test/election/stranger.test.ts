@@ -85,7 +85,7 @@ describe('judgeStranger', () => {
     ])
   })
 
-  it('bumps anyway one lease length past the slot, against a port that bumps for ever without a lease', () => {
+  it('bumps anyway one lease length past the challenge time, against a port that bumps for ever without a lease', () => {
     const lookups = Array.from({ length: 30 }, (_, index): Step => {
       const at = 10_000 + index * 1000
       return { at, idAndEpoch: `100:${10 + index}`, expected: ['wait', Math.min(at + 1002, 40_002)] }
@@ -93,7 +93,7 @@ describe('judgeStranger', () => {
     run([...lookups, { at: 40_000, idAndEpoch: '100:90', expected: ['bump', 40_002] }])
   })
 
-  it('gives that length from the first stranger when the slot is long past', () => {
+  it('gives that length from the first stranger when the challenge time is long past', () => {
     run([
       { at: 500_000, idAndEpoch: '100:1', expected: ['wait', 501_002] },
       { at: 530_000, idAndEpoch: '100:2', expected: ['bump', 530_002] },

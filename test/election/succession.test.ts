@@ -60,7 +60,7 @@ describe('rule 1: register', () => {
 
   it('is not repeated for one that was swept: reregister stands beside the decision', () => {
     const swept = fold([regA, regB, leaseTombstone(4, { at: 4000 }), registrationTombstone(5, 'b')])
-    // Slot of a member behind the last one: a has its slot at 4 s, so 9 s.
+    // A member behind the last one: a challenges at 4 s, so 9 s.
     expect(evaluate(swept, selfB, 8999, policy)).toEqual(waitUntil(9000, true))
     expect(evaluate(swept, selfB, 9000, policy)).toEqual(challenge('schedule', 9000, true))
   })
@@ -68,7 +68,7 @@ describe('rule 1: register', () => {
   it('is not repeated for one overwritten by a smaller incarnation either', () => {
     const older = incarnation('z', 0)
     const state = fold([regB, registration(7, 'b', { of: older, at: 7000 })])
-    // The zombie's registration stands before it in its own queue: slot 7 s, so it waits until 12 s.
+    // The zombie's registration stands before it in its own queue: challenge time 7 s, so it waits until 12 s.
     expect(evaluate(state, selfB, 7500, policy)).toEqual(waitUntil(12_000, true))
   })
 })
@@ -114,7 +114,7 @@ describe('rule 2: live leases', () => {
     expect(evaluate(fold([regA, regB, leaseOfA]), ended, 40_000, policy)).toEqual(waitUntil(45_000))
   })
 
-  it('of others: wait for the slot', () => {
+  it('of others: wait for the challenge time', () => {
     const state = fold([regA, regB, regC, leaseOfA])
     expect(evaluate(state, selfB, 39_999, policy)).toEqual(waitUntil(40_000))
     expect(evaluate(state, selfB, 40_000, policy)).toEqual(challenge('schedule', 40_000))
@@ -136,7 +136,7 @@ describe('what of a wait is due to the members in front', () => {
   })
 })
 
-describe('rule 3: slots', () => {
+describe('rule 3: challenge times', () => {
   const scheduleOf = (...args: Parameters<typeof challengeSchedule>) =>
     challengeSchedule(...args).map((entry) => [entry.memberId, entry.challengeAt])
 
@@ -345,7 +345,7 @@ describe('a state that is being read again', () => {
 })
 
 describe('schedules', () => {
-  it('a clock of the broker that jumps during watched renewals moves no slot', () => {
+  it('a clock of the broker that jumps during watched renewals moves no challenge time', () => {
     const own = receipt(2, 2000, { appendTime: 1_000_000 })
     const member = self('b', b, own)
     const renewed = (appendTime: number) =>
@@ -375,7 +375,7 @@ describe('schedules', () => {
     expect(evaluate(fold([regA, regB, leaseOfA, ...foreign]), selfB, 14_000, policy)).toEqual(waitUntil(40_000))
   })
 
-  it('after a full outage slots are long past and all may look, none sooner than its slot', () => {
+  it('after a full outage challenge times are long past and all may look, none sooner than its own', () => {
     const state = fold([regA, regB, regC, leaseOfA])
     expect(evaluate(state, selfB, 200_000, policy)).toEqual(challenge('schedule', 40_000))
     expect(evaluate(state, selfC, 200_000, policy)).toEqual(challenge('schedule', 45_000))
@@ -387,7 +387,7 @@ describe('schedules', () => {
   })
 })
 
-// The lease expires at 40 s. Without an outage the slots are: b 40 s, c 45 s, a 50 s.
+// The lease expires at 40 s. Without an outage the challenge times are: b 40 s, c 45 s, a 50 s.
 it.each([
   [
     'the former leader challenges at once',
@@ -406,7 +406,7 @@ it.each([
     waitUntil(62_000),
   ],
   ["the lease's member does not wait for itself", leaseOfA, selfA, 60_000, challenge('schedule', 50_000)],
-  ['no slot comes earlier', leaseOfA, selfB, 20_000, challenge('schedule', 40_000)],
+  ['no challenge time comes earlier', leaseOfA, selfB, 20_000, challenge('schedule', 40_000)],
   [
     'nobody waits for a leader that resigned',
     leaseTombstone(10, { at: 10_000 }),

@@ -12,7 +12,7 @@ import {
   unreadableLease,
 } from './support.js'
 
-// Holder a crashed: expiry 40 s. Slots: b 40 s, c 45 s, d 50 s, e 55 s. Member d wins.
+// Holder a crashed: expiry 40 s. Challenge times: b 40 s, c 45 s, d 50 s, e 55 s. Member d wins.
 const a = incarnation('a', 1)
 const records = [
   registration(1, 'a', { of: a, at: 1000 }),
@@ -33,7 +33,7 @@ describe('sweepOf', () => {
     [40_000, ['a']],
     [39_999, []],
     [60_001, ['a', 'b', 'c', 'e']],
-  ])('at %d: the holder and those whose slot lies more than one stagger back', (now, expected) => {
+  ])('at %d: the holder and those whose challenge time lies more than one stagger back', (now, expected) => {
     expect(sweepOf(fold([...records, leaseOfA]), winner, { ...onSchedule, now })).toEqual(expected)
   })
 
@@ -57,7 +57,7 @@ describe('sweepOf', () => {
     expect(sweepOf(fold([...records, leaseOfA]), winner, { ...patient, now: 72_001 })).toEqual(['a', 'b', 'c'])
   })
 
-  it('never sweeps a later incarnation of the holder before its own slot', () => {
+  it('never sweeps a later incarnation of the holder before its own challenge time', () => {
     const returned = registration(12, 'a', { of: incarnation('a2', 11), at: 49_000 })
     const swept = sweepOf(fold([...records, leaseOfA, returned]), winner, { ...onSchedule, now: 50_010 })
     expect(swept).toEqual(['b', 'c'])
@@ -74,7 +74,7 @@ describe('sweepOf', () => {
   })
 
   describe('of a winner behind a crowd', () => {
-    // Slots: 40 s and then one every 5 s; the member behind twelve has 100 s, and goes at 70 s, a length after the expiry.
+    // Challenge times: 40 s and then one every 5 s; the member behind twelve has 100 s, and goes at 70 s, a length after the expiry.
     const crowd = Array.from({ length: 12 }, (_, index) => `c${index}`)
     const queue = [
       registration(1, 'a', { of: a, at: 1000 }),
@@ -93,7 +93,7 @@ describe('sweepOf', () => {
       expect(swept).toEqual(['a'])
     })
 
-    it('a millisecond before its length was over: only those whose slot lies back', () => {
+    it('a millisecond before its length was over: only those whose challenge time lies back', () => {
       const swept = sweepOf(fold([...queue, leaseOfA]), last, { ...onSchedule, now: 69_999 })
       expect(swept).toEqual(['a', ...crowd.slice(0, 5)])
     })
@@ -115,7 +115,7 @@ describe('sweepOf', () => {
   })
 })
 
-// The lease of 10 s expires at 20 s, so nobody waits beyond 30 s. Slots: b 20 s, c 25 s, d 30 s, e 35 s.
+// The lease of 10 s expires at 20 s, so nobody waits beyond 30 s. Challenge times: b 20 s, c 25 s, d 30 s, e 35 s.
 it.each([
   ['before its turn sweeps all in front', 'e', receipt(5, 1000), ['a', 'b', 'c', 'd']],
   ['at its turn spares the member just in front', 'd', receipt(4, 1000), ['a', 'b']],

@@ -153,7 +153,7 @@ describe('at the bound', () => {
     expect([runs.length, runs.includes('bob')]).toEqual([4, false])
   })
 
-  test('a timeout frees the slot, and retryNow costs no place in the queue', async () => {
+  test('a timeout frees the permit, and retryNow costs no place in the queue', async () => {
     const { accounts, runs } = await blocked()
     await clock.settle(accounts.get('bob').run(script((_, turn) => turn.retryNow())))
     await clock.advance(1_000)
@@ -186,7 +186,7 @@ describe('at the bound', () => {
     expect(old.warnings.filter((line) => line.includes('the option concurrency'))).toEqual([])
   })
 
-  test('a commit that waits holds no slot', async () => {
+  test('a commit that waits holds no permit', async () => {
     const accounts = await served(undefined, {}, defineAccount({ concurrency: 1 }))
     const times: number[] = []
     await send(
@@ -240,7 +240,7 @@ describe('at the bound', () => {
     expect([most, members.map(({ partitions }) => partitions)]).toEqual([1, [1, 1]])
   })
 
-  test('a method may call entities whose messages wait for its slot', async () => {
+  test('a method may call entities whose messages wait for its permit', async () => {
     const accounts = await served(undefined, {}, defineAccount({ concurrency: 1 }))
     const payNext = script((_, turn) =>
       turn
@@ -266,7 +266,7 @@ describe('an entity with 10 synchronous messages a second', () => {
     { own: 50_000, others: 0 },
     { own: 0, others: 20_000 },
     { own: 0, others: 0, isMixed: true, each: 8 },
-    // Fewer large states have a slot, so a round takes 1.5 s, and batches wait for the event loop.
+    // Fewer large states have a permit, so a round takes 1.5 s, and batches wait for the event loop.
     { own: 0, others: 100_000, each: 6, longestMs: 4_000 },
   ])('keeps up beside 1,000 backlogs: %j', async ({ own, others, isMixed, each = 12, longestMs = 2_000 }) => {
     const initial = (name: string) => ({ balance: 0, filler: 'x'.repeat(name === 'busy' ? own : others) })

@@ -149,7 +149,7 @@ test('a partition does not move while the write of a receipt waits for its topic
   expect(values('late')).toEqual(['once'])
 })
 
-test('writes that fill all slots while they wait for their topic do not hold up other messages', async () => {
+test('writes that fill all permits while they wait for their topic do not hold up other messages', async () => {
   const a = await member((state, body, turn) => {
     if (body === 'waits') turn.send({ topic: 'missing', messages: [{ value: 'never' }] })
     else note(state, body, turn)

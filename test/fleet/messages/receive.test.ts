@@ -185,7 +185,7 @@ describe('many messages', () => {
     const [a, leader] = [await receiving('a', { receive }), await sender()]
     await clock.settle(leader.send(numbers(3_000).map((n) => a.fleet.message(`e${n}`, n))))
     await clock.advance(2_000)
-    // A slot is also held while its write commits.
+    // A permit is also held while its write commits.
     expect(most).toBeGreaterThan(500)
     expect(most).toBeLessThanOrEqual(512)
     expect(statsOf(a)?.pending).toBe(0)

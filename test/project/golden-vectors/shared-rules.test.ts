@@ -63,7 +63,7 @@ const shown: Readonly<Record<string, DecisionOutcome>> = {
   'decisions/restarted-challenges-in-old-place': { decision: 'register', instant: null },
   // Shared: challenge at once.
   'decisions/later-epoch': { decision: 'superseded' },
-  // Shared: wait for the slot after the other member's lease.
+  // Shared: wait for the challenge time after the other member's lease.
   'decisions/token-in-anothers-name': { decision: 'hold', instant: '1700000030000' },
   // Shared: challenge at the deadline, 1700000030000. Ours: behind the two others.
   'decisions/own-token-at-the-deadline': { decision: 'wait', instant: '1700000040000' },

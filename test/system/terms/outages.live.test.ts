@@ -116,7 +116,7 @@ describe.each(kinds())('after an outage: $name', ({ name, kind }) => {
       block.lift()
       const next = await Promise.race(waits)
       expect(next.term).toBeGreaterThan(first.term)
-      // Every slot is long past, so all of them challenge; the look that each makes keeps them from fencing each other.
+      // Every challenge time is long past, so all of them challenge; the look that each makes keeps them from fencing each other.
       expect(next.token.producerId).toBe(first.token.producerId)
       const bumps = next.token.producerEpoch - first.token.producerEpoch
       tell(`${name}: ${standbys.length} standbys back from an outage bumped the epoch ${bumps} times for one term`)

@@ -2,7 +2,7 @@
  * The rule that judges fairness: while a message is due and first in its mailbox, no other entity begins more than
  * `maxRounds` times. A message that has failed is left out until it has succeeded, because it pauses.
  *
- * The other stories have too few entities to use up the slots, so this one has a cluster of its own.
+ * The other stories have too few entities to use up the permits, so this one has a cluster of its own.
  */
 
 import { sleep } from '../../../../src/base/runtime.js'

@@ -20,7 +20,7 @@ const successionMs = 5_000
 /** A challenge that takes no longer than this looks like any other. */
 const unnoticedStallMs = 1_000
 
-/** Whether the last standby's slot can come after the outage or just before its end. It then gives no head start. */
+/** Whether the last standby's challenge time can come after the outage or just before its end. It then gives no head start. */
 export function mayGoUnnoticed(outageMs: number, members: number): boolean {
   return outageMs < leaseMs + (members - 2) * staggerMs + unnoticedStallMs
 }

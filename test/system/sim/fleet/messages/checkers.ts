@@ -47,7 +47,7 @@ export function violationsOfMessages(world: FleetWorld, ledger: Ledger): readonl
   ]
 }
 
-/** A slow `receive` keeps its slot for a second, and gets none before its message is committed. */
+/** A slow `receive` keeps its permit for a second, and gets none before its message is committed. */
 function unbounded(
   messages: readonly LoggedMessage[],
   calls: ReadonlyMap<number, readonly Receive[]>,
