@@ -52,7 +52,7 @@ test('a timer that is cancelled when it is due already, and not called yet, does
   const told: string[] = []
   const timer = systemRuntime.setTimer(5, () => told.push('it came'))
   setTimeout(() => timer.cancel(), 5)
-  // Both are due when the loop turns again, and called in this order.
+  // Both are due when the event loop's next iteration begins, and called in this order.
   const until = performance.now() + 10
   while (performance.now() < until);
   await new Promise<void>((resolve) => void systemRuntime.setTimer(20, resolve))

@@ -32,7 +32,7 @@ function start(diesOf: Program['diesOf'], onLossMs = grace.onLossMs) {
   return { leadership, raise, signalGroup, command, end: () => ended.now().value }
 }
 
-/** The command exits by itself, and `run` gets the turns that it needs to notice. */
+/** The command exits by itself, and `run` gets the ticks that it needs to notice. */
 async function exit(command: Program, status: ExitStatus): Promise<void> {
   command.end(status)
   await clock.advance(0)

@@ -106,7 +106,7 @@ describe('a batch', () => {
     for (const size of sizes) expect((await next()).messages).toHaveLength(size)
   })
 
-  test('gives each partition its turn beside backlogs', async () => {
+  test('serves each partition beside backlogs', async () => {
     createTopics(4)
     const { next } = await openLoop({ maxMessages: 5 })
     for (const partition of [0, 1, 2]) write(partition, numbers(100))

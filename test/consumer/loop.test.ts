@@ -1,4 +1,4 @@
-/** The turns of a loop's partitions, and the edges of what a loop accepts. */
+/** The order of a loop's partitions, and the edges of what a loop accepts. */
 import { expect, test } from 'vitest'
 import { createTopics, group, offsetOf, write } from '../support/input-topic.js'
 import { clock, cluster, useCluster } from '../support/memory.js'
@@ -14,7 +14,7 @@ test.each([
   { limit: 'maxMessages', acrossPartitions: true, maxMessages: 1, text: 'x' },
   { limit: 'maxMessages', acrossPartitions: false, maxMessages: 1, text: 'x' },
 ])(
-  'partitions that fill $limit take turns, with acrossPartitions $acrossPartitions',
+  'partitions that fill $limit alternate, with acrossPartitions $acrossPartitions',
   async ({ acrossPartitions, maxMessages, text }) => {
     createTopics(3)
     const { leadership } = await leader()

@@ -117,8 +117,8 @@ describe('sweepOf', () => {
 
 // The lease of 10 s expires at 20 s, so nobody waits beyond 30 s. Challenge times: b 20 s, c 25 s, d 30 s, e 35 s.
 it.each([
-  ['before its turn sweeps all in front', 'e', receipt(5, 1000), ['a', 'b', 'c', 'd']],
-  ['at its turn spares the member just in front', 'd', receipt(4, 1000), ['a', 'b']],
+  ['before its challenge time sweeps all in front', 'e', receipt(5, 1000), ['a', 'b', 'c', 'd']],
+  ['at its challenge time spares the member just in front', 'd', receipt(4, 1000), ['a', 'b']],
   ['without a registration sweeps only the overdue', 'e', undefined, ['a', 'b']],
 ])('after the longest wait, a winner %s', (_, name, ownRegistration, swept) => {
   const state = fold([...records, lease(10, { member: 'a', of: a, at: 10_000, lengthMs: 10_000 })])

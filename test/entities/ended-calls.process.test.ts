@@ -16,7 +16,7 @@ const collectGarbage: () => void = runInNewContext('gc')
 const [turns, readsInTurn, largeBytes] = [127, 40, 20_000]
 
 async function heldBytes(): Promise<number> {
-  // Buffers are freed after a collection, and a WeakRef keeps its target until the end of the turn.
+  // Buffers are freed after a collection, and a WeakRef keeps its target until the end of the tick.
   for (let round = 0; round < 2; round++) {
     await new Promise(setImmediate)
     collectGarbage()

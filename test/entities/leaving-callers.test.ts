@@ -84,7 +84,7 @@ test('a response that is swallowed leads to a repeat, which runs nothing again',
   expect(sent.length).toBe(1)
 })
 
-test('the calls of one turn share a request, and each ends by itself', async () => {
+test('the calls of one tick share a request, and each ends by itself', async () => {
   await served()
   const [accounts, sent] = [await acquainted(), requests()]
   const carol = accounts.get('carol')

@@ -239,7 +239,7 @@ describe.each([true, false])('a group (topics known: %s)', (isKnown) => {
     expect(outcomes).toEqual(['both REFUSED', 'a 0@0'])
   })
 
-  test('places keys by the partitions that the topic has when its turn comes', async () => {
+  test('places keys by the partitions that the topic has when it leaves the queue', async () => {
     const { group, call, outcomes, shape } = begin()
     call('a', [
       {
@@ -255,7 +255,7 @@ describe.each([true, false])('a group (topics known: %s)', (isKnown) => {
     expect(outcomes).toEqual(['a 4@0,1@0'])
   })
 
-  test('rejects a send whose partition is gone when its turn comes', async () => {
+  test('rejects a send whose partition is gone when it leaves the queue', async () => {
     const { group, call, outcomes, shape } = begin()
     call('a', [{ topic: 'jobs', messages: [3, 0].map((partition) => ({ value: 'x', partition })) }])
     shape.partitionCount = 3

@@ -184,7 +184,7 @@ test('forces no garbage collection to learn whether such a handler is done', asy
   onTestFinished(() => observer.disconnect())
   const { stop, response } = await deserted(() => undefined, { timeoutMs: 300 })
   await stop()
-  // Node queues an entry in one turn, and delivers it in the next.
+  // Node queues an entry in one tick, and delivers it in the next.
   await yieldToEventLoop().then(yieldToEventLoop)
   expect(flags.filter((flag) => flag & constants.NODE_PERFORMANCE_GC_FLAGS_FORCED)).toEqual([])
   response.end()

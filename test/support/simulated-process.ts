@@ -176,7 +176,7 @@ export class SimulatedProcess implements Runtime {
     })
   }
 
-  /** One event a turn, as an event loop that wakes works off what has come: timers and sockets in the order in which they were due. */
+  /** One event a tick, as an event loop that wakes works off what has come: timers and sockets in the order in which they were due. */
   #catchUp(): void {
     if (this.#state !== 'running' || this.busyMs > 0) return
     const event = this.#backlog.shift()

@@ -1,5 +1,5 @@
 /**
- * `npm run demo`: three processes compete for one role, and the log proves at the end that none wrote out of turn.
+ * `npm run demo`: three processes compete for one role, and the log proves at the end that none wrote after its term.
  *
  * It runs on a dev broker of its own, which needs nothing but Node; on the cluster that KAFKA_BROKERS or KAFKA_BOOTSTRAP_SERVERS names,
  * where it uses names of its own and removes its topics; or with `--kafka` on a real one-node Kafka that it starts. Exit code 0 only

@@ -1,4 +1,4 @@
-/** Each scenario runs with n and with 10 n entities. Ten times the work may cost ten times the CPU, but no longer turn. */
+/** Each scenario runs with n and with 10 n entities. Ten times the work may cost ten times the CPU, but no longer tick. */
 
 import { expect, test } from 'vitest'
 import { isLongForm } from '../../support/form.js'
@@ -51,7 +51,7 @@ test.each(Object.keys(outcomes) as Scenario[])('%s', async (scenario) => {
 })
 
 test.each(['lost lease', 'lost partitions', 'prune'] as const)(
-  '%s makes no pass over all entities in one turn',
+  '%s makes no pass over all entities in one tick',
   async (scenario) => {
     const tenth = await run(scenario, large / 10, 'steps')
     const whole = await run(scenario, large, 'steps')

@@ -22,7 +22,7 @@ describe('a move', () => {
     expect(await owners(a)).toEqual(['a', 'a', 'b', 'b'])
   })
 
-  test('waits for idle entities whose turns go to calls of `finish` that succeed in other partitions', async () => {
+  test('waits for idle entities whose places go to calls of `finish` that succeed in other partitions', async () => {
     let finished = 0
     const finish = (): Promise<void> => pause(3_000).then(() => void finished++)
     const options = { partitions: 64, fleet: { finish, idleMs: 600_000 } }

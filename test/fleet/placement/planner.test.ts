@@ -173,7 +173,7 @@ describe('spread', () => {
     }
   })
 
-  test.each([0, 15_000])('finds the one target that has room, while two sources take turns from %i ms', (start) => {
+  test.each([0, 15_000])('finds the one target that has room, while two sources alternate from %i ms', (start) => {
     const members = { ...pair, c: { load: 0.6 }, d: { load: 0.34 } }
     let last = duePlan
     for (let tick = 0; tick < 24 && last.moves.length === 0; tick++) {

@@ -58,7 +58,7 @@ describe('a member that leaves', () => {
     expect(others.map(({ starts }) => starts.length)).toEqual([500, 500])
   })
 
-  test('finishes 16 at a time, serves the rest until their turn, and the target starts 16 at a time', async () => {
+  test('finishes 16 at a time, serves the rest while they wait, and the target starts 16 at a time', async () => {
     const one = await join('one', { finish: () => pause(200) })
     const handles = await use(one, 40)
     const two = await join('two', { start: () => pause(2_000).then(() => ({ owner: 'two' })) })

@@ -154,7 +154,7 @@ describe('a lookup', () => {
     expect(connection.of('DescribeTransactions').map((seen) => seen.node)).toEqual([node, otherNode])
   })
 
-  test('fails with UNAUTHORIZED on error 53, and releases its turn', async () => {
+  test('fails with UNAUTHORIZED on error 53, and releases the lock', async () => {
     const { connection, epochBumps } = world()
     connection.next('DescribeTransactions', description({ errorCode: 53 }), description())
     await expect(epochBumps.describeTransaction(role, deadline)).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
@@ -253,7 +253,7 @@ describe('the lock of the channel for epoch bumps', () => {
   })
 })
 
-test('a turn is passed on once, also if it is released twice just as the next waiter gives up', async () => {
+test('the lock is passed on once, also if it is released twice just as the next waiter gives up', async () => {
   const { epochBumps, runtime } = world()
   const first = await epochBumps.takeLock(role, 'challenge', deadline)
   const abort = new AbortController()

@@ -429,7 +429,7 @@ function watchKafkajsTimers(): { readonly set: string[]; left(): Promise<string[
   return {
     set,
     left: async () => {
-      // The end of a timer is told in a later turn.
+      // The end of a timer is told in a later tick.
       for (let round = 0; round < 3; round += 1) await new Promise((resolve) => setImmediate(resolve))
       return [...alive.values()]
     },

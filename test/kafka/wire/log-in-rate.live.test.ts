@@ -32,7 +32,7 @@ describeWithOwnKafka(
       },
     })
 
-    test("four copies of README's program start at once, and each leads in its turn", async () => {
+    test("four copies of README's program start at once, and they lead one after another", async () => {
       await using clients = new LiveClients(cluster().bootstrap)
       const topic = await makeTopic(clients.kafka)
       const { address, refusals } = await limited(4)

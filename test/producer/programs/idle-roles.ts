@@ -3,7 +3,7 @@ import { nextTurn } from '../../../src/base/runtime.js'
 import { CoordinationClient } from '../../../src/index.js'
 
 async function bufferBytes(): Promise<number> {
-  // Freed buffers take a turn to go.
+  // Freed buffers take a tick to go.
   for (let round = 0; round < 3; round++) {
     await nextTurn()
     globalThis.gc?.()

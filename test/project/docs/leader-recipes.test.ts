@@ -202,7 +202,7 @@ describe('a job', () => {
       expect(await outcomes()).toEqual(['due', 'done', 'failed'])
     })
 
-    test('takes turns with another job that is due at the same time on the same replica', async () => {
+    test('shares the role with another job that is due at the same time on the same replica', async () => {
       const monday = night + 72 * hour
       clock.stepWall(monday - 10_000 - clock.wallNow())
       const steps: string[] = []

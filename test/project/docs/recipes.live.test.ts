@@ -134,7 +134,7 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
     return { topics: [trial.name('calls')], judge: (records) => expect.soft(records, 'calls').toHaveLength(4) }
   }
 
-  /** Each process runs the block twice, and the first one is killed in its second turn. */
+  /** Each process runs the block twice, and the first one is killed in its second round. */
   async function severalTopics(): Promise<Trial> {
     const topics = ['commands', 'audit', 'measurements']
     const trial = await trialWith(topics)

@@ -71,7 +71,7 @@ function story(lines: readonly string[]): readonly string[] {
   return told.map((line) => line.replace(/\d+$/, (term) => String(terms.indexOf(term) + 1)))
 }
 
-test('two starts of the script take turns', async () => {
+test('two starts of the script run one after the other', async () => {
   const { start, lines, lockCommand } = await machine()
   expect(await Promise.all([start(lockCommand).code, start(lockCommand).code])).toEqual([0, 0])
   expect(story(lines())).toEqual(['backup begins in term 1', 'backup ends', 'backup begins in term 2', 'backup ends'])

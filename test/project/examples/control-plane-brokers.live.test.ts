@@ -42,7 +42,7 @@ describeWithOwnKafka('a replica on three brokers', { nodes: 3, transactionVersio
 
     const waiting = new Set(cluster().nodes)
     const results: string[] = []
-    // The partition's leader is the hard case, so it goes first whenever it has not had its turn.
+    // The partition's leader is the hard case, so it goes first whenever it has not been frozen yet.
     while (waiting.size > 0) {
       await eventually(async () => (await partitionOfRequests()).isr.length === 3)
       await eventually(async () => (await send(`before-${waiting.size}`)) === 202)

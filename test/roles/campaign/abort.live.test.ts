@@ -185,7 +185,7 @@ describeWithKafka('tryAcquire', { nodes: 1, transactionVersion: 2 }, (cluster) =
 
   function clientOf(bootstrap: readonly string[], memberId: string): CoordinationClient {
     const kafka = kafkaAt(bootstrap)
-    // Long: nobody here gets a turn because something ran out.
+    // Long: nobody here challenges because something ran out.
     return new CoordinationClient({ kafka, memberId, topic, partitions: 1, leaseMs: 60_000 })
   }
 
@@ -234,7 +234,7 @@ describeWithKafka('tryAcquire', { nodes: 1, transactionVersion: 2 }, (cluster) =
       const waits = deaf.acquire(role, { signal: abort.signal })
       waits.catch(() => undefined)
       await untilWaiting(holder, role, ['deaf'])
-      // The member of rank 0 does not hear of the resignation, so its turn passes slowly.
+      // The member of rank 0 does not hear of the resignation, so the next one waits a whole stagger.
       const block = proxy.block()
       expect(await leadership.resign()).toBe('resigned')
       expect(await other.tryAcquire(role)).toBeUndefined()

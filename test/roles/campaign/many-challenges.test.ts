@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { distantKafka } from '../../support/distant-kafka.js'
 import { clock, cluster, freshCluster, newClient } from '../../support/memory.js'
 
-// At 150 ms what was read before a turn is nearly too old for it (I10, fresh knowledge).
+// At 150 ms what was read before the wait for the lock is nearly too old for it (I10, fresh knowledge).
 test.each([20, 150])(
   'at %d ms a role holds the next one up for two round trips: a lookup and an epoch bump',
   async (roundTripMs) => {

@@ -210,7 +210,7 @@ test('leaves a fresh unreadable lease alone, and has the role once nobody has re
 test.each([
   { isDated: true, results: [false, true] },
   { isDated: false, results: [true, true] },
-])('leaves a standby its turn, but only once if it is dead: %o', async ({ isDated, results }) => {
+])('lets a standby go first, but only once if it is dead: %o', async ({ isDated, results }) => {
   const leadership = await clock.settle(newClient().acquire(role))
   const standby = startProcess('standby')
   void standby.client.acquire(role).catch(() => undefined)

@@ -123,7 +123,7 @@ test('progress starts the wait anew', async () => {
   expect([loading, busy, moved].map(({ treated }) => treated.length > 0)).toEqual([true, true, true])
 })
 
-test('tryAcquire ends although errors and progress take turns', async () => {
+test('tryAcquire ends although errors and progress alternate', async () => {
   let bumps = 0
   cluster.rule({ api: 'InitProducerId', when: () => bumps++ % 4 > 0, times: always }, { do: 'answer', errorCode: 16 })
   cluster.rule({ api: 'InitProducerId', times: always }, { do: 'answer', errorCode: 51 })

@@ -139,7 +139,7 @@ describe('depose', () => {
     expect(cluster.batches(states, 0).at(-2)?.records[0]?.value).toBeNull()
   })
 
-  test('gives its turn back while the coordinator finishes a transaction, and calls that WEDGED in its time only', async () => {
+  test('releases the lock while the coordinator finishes a transaction, and calls that WEDGED in its time only', async () => {
     const given = world()
     await outcome(given, acquire(given, 'leader'))
     const operator = servicesOf(given, 'operator', given.connection)

@@ -129,10 +129,10 @@ describe('acquiring', () => {
     expect(leadership.token.toString()).toBe('0:0')
   })
 
-  test('has its whole time once its turn has come', async () => {
+  test('has its whole time once it has the lock', async () => {
     const given = world({ requestTimeoutMs: 9_000 })
     const { runtime, cluster, connection, campaigns, told } = given
-    // Holds the turn until its request times out.
+    // Holds the lock until its request times out.
     connection.next('DescribeTransactions', 'silent')
     campaigns.acquire(parseRole('first'), {}).catch(() => undefined)
     await runtime.advanceUntil(() => connection.of('DescribeTransactions').length === 1, 2_000)

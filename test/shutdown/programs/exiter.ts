@@ -1,4 +1,4 @@
-/** Takes the steps that its arguments name, with no turn between those that do not wait. `EXIT_NOTICE=off` leaves the option out. */
+/** Takes the steps that its arguments name, with no tick between those that do not wait. `EXIT_NOTICE=off` leaves the option out. */
 import { once } from 'node:events'
 import { setTimeout as delay, setImmediate } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
@@ -82,7 +82,7 @@ const steps: Record<string, () => unknown> = {
       listeners: process.eventNames().flatMap((name) => Array<string>(process.listenerCount(name)).fill(String(name))),
       sockets: process.getActiveResourcesInfo().filter((kind) => kind === 'TCPSocketWrap').length,
     }),
-  // The client's last timers are cancelled within this turn.
+  // The client's last timers are cancelled within this tick.
   'end of the turn': () => setImmediate(),
   handles: () =>
     say('handles', { timers: process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length }),

@@ -24,7 +24,7 @@ export const settingsOfDurableRelease: Readonly<Record<string, string>> = {
   'max.compaction.lag.ms': '3600000',
 }
 
-/** How many producers take turns. */
+/** How many producers alternate. */
 export const producers = 8
 
 export interface Commit {

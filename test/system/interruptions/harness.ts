@@ -78,7 +78,7 @@ type Variant = readonly [kind: Cut['kind'], successorId: string]
 const allVariants = (): readonly Variant[] => kinds.flatMap((kind) => successorIds.map((id) => [kind, id] as const))
 
 /**
- * A third of the trials, except in the long form. The successors take turns, and a death before a request leaves much the
+ * A third of the trials, except in the long form. The successors alternate, and a death before a request leaves much the
  * same in Kafka as one after the request before.
  */
 export function fewVariants(at: number): readonly Variant[] {

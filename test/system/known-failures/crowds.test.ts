@@ -25,7 +25,7 @@ test('leases that were won in one instant are renewed at different ones', async 
   expect(Math.max(...perSecond)).toBeLessThan(roles.length / 2)
 })
 
-test('a member that takes the role again and again leaves the next turn to the one that waits', async () => {
+test('a member that takes the role again and again leaves the next term to the one that waits', async () => {
   const greedy = startProcess('greedy').client
   const patient = startProcess('patient')
   const first = await clock.settle(greedy.acquire(role))

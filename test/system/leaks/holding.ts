@@ -51,7 +51,7 @@ export class ProcessGauge {
   }
 
   async holding(): Promise<Holding> {
-    // Closed sockets and freed buffers each take a turn to go.
+    // Closed sockets and freed buffers each take a tick to go.
     for (let turn = 0; turn < 3; turn++) {
       await nextTurn()
       globalThis.gc?.()

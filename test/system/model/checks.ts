@@ -90,7 +90,7 @@ export class Checks {
       const earliest = this.#earliest(turn)
       if (msAt(tick) < earliest) {
         breaches.push(
-          `${memberId} bumps the epoch at ${msAt(tick)} ms, and its turn does not come before ${earliest} ms`,
+          `${memberId} bumps the epoch at ${msAt(tick)} ms, and its challenge time does not come before ${earliest} ms`,
         )
       }
     }
@@ -149,7 +149,7 @@ export class Checks {
     return breaches
   }
 
-  /** `winner` writes its first lease, sweeping: nobody whose turn has not come. */
+  /** `winner` writes its first lease, sweeping: nobody whose challenge time has not come. */
   sweep({ tick, log, places }: World, winner: Process, swept: readonly MemberId[]): readonly string[] {
     const { memberId } = winner
     const breaches = swept.includes(memberId) ? [`${memberId} sweeps itself`] : []
@@ -160,11 +160,11 @@ export class Checks {
       const { lease } = process.state
       // A lease under an id that no look names any more is unknown to whoever came after that (I7, proven lease), and so is who waits for its end.
       if (lease !== undefined && !winner.state.named.has(lease.header.producerId)) continue
-      // A lease that was committed between the winner's read and its epoch bump gives turns that the winner cannot know.
+      // A lease that was committed between the winner's read and its epoch bump gives challenge times that the winner cannot know.
       if (lease !== undefined && !read.some(({ offset }) => offset === lease.offset)) continue
       const own = evaluate(process.state, selfOf(process), msAt(tick), this.#policy)
       if (own.decision === 'wait' && process.ownRegistration !== undefined && process.read === log.batches.length) {
-        breaches.push(`${memberId} sweeps ${process.memberId}, whose turn comes at ${own.until} ms`)
+        breaches.push(`${memberId} sweeps ${process.memberId}, whose challenge time comes at ${own.until} ms`)
       }
     }
     return breaches

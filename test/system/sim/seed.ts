@@ -25,7 +25,7 @@ export interface Verdict {
 const restMs = 30_000
 
 /**
- * Each even seed goes on with a story of jobs. The odd seeds take turns with a story of exits, and with two stories of hangs. These have a
+ * Each even seed goes on with a story of jobs. The odd seeds alternate with a story of exits, and with two stories of hangs. These have a
  * cluster and random numbers of their own, so they shift nothing in the first.
  */
 export async function runSeed(seed: number): Promise<Verdict> {

@@ -25,7 +25,7 @@ import {
 import { readCommittedLog } from '../../support/raw-log.js'
 import { WireConnection } from '../../support/wire.js'
 
-/** Nobody gets a turn because this expired, nor does its holder ask the broker before it is told to. */
+/** Nobody challenges because this expired, nor does its holder ask the broker before it is told to. */
 const longLease = { leaseMs: 60_000, renewIntervalMs: 50_000, staggerMs: 1_000 }
 /** Its clock is fast: it deposes leaders that are alive. Its own lease lasts 20 s of the others' time. */
 const hasty = { ...longLease, leaseMs: 400_000, clockRate: 20, requestTimeoutMs: 100_000 }

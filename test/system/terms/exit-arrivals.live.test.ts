@@ -95,7 +95,7 @@ for (const nodes of [1, 3] as const) {
       await eventually(async () => expect(await exitedTerms(cluster.bootstrap, topic)).toEqual([term]))
     }
 
-    testWhere(nodes === 1, 'a notice arrives from the turn after a long block', async () => {
+    testWhere(nodes === 1, 'a notice arrives from the tick after a long block', async () => {
       const topic = await newTopic()
       const kafka = { brokers: cluster.nodes.map(({ saslPort }) => `127.0.0.1:${saslPort}`), ca }
       const terms = await Promise.all(

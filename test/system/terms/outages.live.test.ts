@@ -25,7 +25,7 @@ import { discardMembersAfterEach, Member, partitionOfRole } from '../../support/
 const leaseMs = 3_000
 const staggerMs = 500
 const timing = { leaseMs, renewIntervalMs: 1_000, staggerMs }
-/** Nobody gets a turn because this expired. */
+/** Nobody challenges because this expired. */
 const longLease = { leaseMs: 60_000, renewIntervalMs: 20_000, staggerMs }
 /** What requests may need on a busy machine. */
 const slackMs = 5_000

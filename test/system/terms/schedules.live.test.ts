@@ -28,7 +28,7 @@ import { readCommittedLog } from '../../support/raw-log.js'
 import { untilWaiting } from '../../support/roster.js'
 import { outcomesOf } from './doubt.js'
 
-/** Long: nobody here gets a turn because a lease expired, unless the test says so. */
+/** Long: nobody here challenges because a lease expired, unless the test says so. */
 const leaseMs = 60_000
 
 describe.each(kinds())('$name', ({ kind }) => {
@@ -121,7 +121,7 @@ describe.each(kinds())('$name', ({ kind }) => {
           expect(await sleeper.call({ do: 'describe', role })).toMatchObject({ holder: 'second' })
           await expectLeads(leadership)
           expect(proxy.count('InitProducerId'), 'it bumped no epoch').toBe(0)
-          // It is awake, and would: in its turn it does.
+          // It is awake, and would: at its challenge time it does.
           expect(await leadership.resign()).toBe('resigned')
           const { term } = await waking
           expect(BigInt(term)).toBeGreaterThan(leadership.term)
@@ -174,7 +174,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     })
 
     test.concurrent.each(['registration', 'tombstone'] as const)(
-      'a late %s of an earlier process supersedes nobody: the later one registers again, and leads in its turn',
+      'a late %s of an earlier process supersedes nobody: the later one registers again, and leads when it is first in the queue',
       async (late) => {
         const { bootstrap } = cluster()
         const role = freshName('zombie')

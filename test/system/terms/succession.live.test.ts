@@ -16,12 +16,12 @@ import { describeRoles } from '../../support/lookup.js'
 import { JavaMember } from '../interop/java-member.js'
 import type { CrowdSetup } from './programs/crowd.js'
 
-/** Nobody gets a turn because something ran out. */
+/** Nobody challenges because something ran out. */
 const longLease = { leaseMs: 60_000, renewIntervalMs: 1_000, staggerMs: 1_000 }
 const shortLease = { leaseMs: 3_000, renewIntervalMs: 1_000, staggerMs: 500 }
-/** Whoever is first in the queue leads before the next one's turn, also where it is four seconds late. */
+/** Whoever is first in the queue leads before the next one's challenge time, also where it is four seconds late. */
 const queueLease = { leaseMs: 8_000, renewIntervalMs: 1_000, staggerMs: 4_000 }
-/** What happens "at once" may take this long on a busy machine; a turn or a lease that was waited for would take longer still. */
+/** What happens "at once" may take this long on a busy machine; a stagger or a lease that was waited for would take longer still. */
 const atOnceMs = 10_000
 
 const suites = kinds()

@@ -747,7 +747,7 @@ describe('first reads', () => {
     expect([read.now().error, cluster.completed]).toEqual([undefined, [3, 1, 2, 0]])
   })
 
-  test('do not restart because of the time that they wait for their turn', async () => {
+  test('do not restart because of the time that they wait in the queue', async () => {
     const { tail, runtime, completed, logs } = narrow(1_500, [10, 10, 10, 10])
     for (const partition of [0, 1, 2, 3]) tail(partition, partition)
     await runtime.advance(4_500)

@@ -1,6 +1,6 @@
 /**
  * Runs one scenario with a given number of entities, on virtual time, and prints its `Figures` as JSON:
- * `node scenario.js SCENARIO COUNT LIBRARY [steps]`. With `steps` it counts the steps of each turn, which slows them down.
+ * `node scenario.js SCENARIO COUNT LIBRARY [steps]`. With `steps` it counts the steps of each tick, which slows them down.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { GCProfiler } from 'node:v8'
@@ -25,11 +25,11 @@ export type Scenario =
 
 export interface Figures {
   readonly cpuMs: number
-  /** The most CPU time that one turn of the event loop took, without the collector's pauses. */
+  /** The most CPU time that one tick of the event loop took, without the collector's pauses. */
   readonly stallMs: number
-  /** The most calls of `start`, `finish` and the clock in one turn. Unlike times, it is the same on every machine. */
+  /** The most calls of `start`, `finish` and the clock in one tick. Unlike times, it is the same on every machine. */
   readonly callsInTurn: number
-  /** The most steps through arrays, maps and sets in one turn. It is the same on every machine too. */
+  /** The most steps through arrays, maps and sets in one tick. It is the same on every machine too. */
   readonly stepsInTurn: number
   readonly virtualMs: number
   readonly started: number

@@ -13,7 +13,7 @@ const { entities, stateBytes, requests } = setup.row
 const things = Thing.connect({ client, secret })
 /** One client would refuse further calls itself, and the member would never get them. */
 const loopsPerClient = 5_000
-/** A call's timeout would pass before it is sent, if all loops began in one turn of the event loop. */
+/** A call's timeout would pass before it is sent, if all loops began in one tick of the event loop. */
 const bytesPerTick = 1_000_000
 const callers = Array.from({ length: Math.ceil(requests.loops / loopsPerClient) }, (_, index) =>
   index === 0 ? things : Thing.connect({ client: newClient(), secret }),

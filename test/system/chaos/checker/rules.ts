@@ -67,7 +67,7 @@ const ofTransfers: Rules = {
 /** The rule that Porcupine judges, in a process of its own. */
 export const linearizable = 'linearizable'
 
-/** A short run may end before each fault has had its turn, so it need not cover them. */
+/** A short run may end before each fault has been drawn, so it need not cover them. */
 export function rulesFor(options: RunOptions): Rules {
   const { minutes, hasEagerCleaner, hasOnlyWallets, hasTransfers, hasCrashes } = options
   const isByPartition = options.placement === 'partition'

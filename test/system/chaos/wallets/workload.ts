@@ -11,7 +11,7 @@ export function walletsOf(placement: Placement): readonly string[] {
 }
 
 /**
- * Porcupine's memory grows with the square of one wallet's history, so the wallets take turns at being hot. The id
+ * Porcupine's memory grows with the square of one wallet's history, so the wallets are hot one after another. The id
  * records of one that has cooled are left to the sweep.
  */
 export function hotWalletOf(wallets: readonly string[]): string {

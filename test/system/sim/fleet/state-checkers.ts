@@ -99,7 +99,7 @@ function commitTimeOf({ producerId, appendedAt, markedAt }: Committed, { transac
   return Math.min(markedAt, transactionEnds.get(producerId)?.find((at) => at >= appendedAt) ?? appendedAt)
 }
 
-/** A repeat that is called within `idMs` of the first one's commit runs nothing, however late its turn comes. */
+/** A repeat that is called within `idMs` of the first one's commit runs nothing, however late it leaves the queue. */
 function repeatedIds(
   generation: Generation,
   committedAt: ReadonlyMap<number, number>,

@@ -59,7 +59,7 @@ if (begins === 'behind a request') {
 }
 for (const ms of blocksMs) {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
-  // On a busy machine the timer alone can fire in the ping's own turn, in which Node.js sends no second TLS write.
+  // On a busy machine the timer alone can fire in the ping's own tick, in which Node.js sends no second TLS write.
   if (begins === 'behind a ping') await yieldToEventLoop()
   await delay(0)
 }

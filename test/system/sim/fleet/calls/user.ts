@@ -37,7 +37,7 @@ export class User {
     const world = this.#world
     while (!world.isWhole) {
       void this.#act(this.#someEntity)
-      // Calls of one turn share a request.
+      // Calls of one tick share a request.
       if (this.#happens(0.2)) void this.#act(this.#someEntity)
       await sleep(this.host.process, world.random() * world.setting.requestMs)
     }
