@@ -13,7 +13,7 @@ import { bareEnvironment, program } from './mandate.js'
 import { useRuns } from './runs.js'
 
 const leaseMs = 6_000
-/** Notes each start in a file outside its folder. It dies if its folder has the file `broken`. */
+/** Records each start in a file outside its folder. It dies if its folder has the file `broken`. */
 const script = `#!/bin/sh
 echo "$MANDATE_MEMBER $MANDATE_DUE" >> ../starts
 test ! -e broken

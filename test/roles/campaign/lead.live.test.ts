@@ -34,7 +34,7 @@ class Works {
   maxRunning = 0
   readonly #waiting: { readonly n: number; readonly resolve: (term: Term) => void }[] = []
 
-  /** Notes the beginning of a work; the returned function notes its end. */
+  /** Records the beginning of a work; the returned function records its end. */
   begin(leadership: Leadership): () => void {
     this.running += 1
     this.maxRunning = Math.max(this.maxRunning, this.running)

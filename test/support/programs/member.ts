@@ -25,7 +25,7 @@ export interface MemberSetup extends LeaseOptions {
   readonly clockRate?: number
 }
 
-/** What a `transact` callback does, in order. With `caught`, its failure is noted as the step's result and the next step follows. */
+/** What a `transact` callback does, in order. With `caught`, its failure is recorded as the step's result and the next step follows. */
 export type Step = { readonly caught?: boolean } & (
   | { readonly do: 'send'; readonly record: GuardedRecord }
   /** A send that the callback does not wait for. */

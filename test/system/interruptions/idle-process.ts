@@ -1,4 +1,4 @@
-/** A process whose client has worked before, and has been idle since. It notes each sign that what it knows is stale. */
+/** A process whose client has worked before, and has been idle since. It records each sign that what it knows is stale. */
 import { internalsOf } from '../../../src/client/internals.js'
 import type { CoordinatorKey } from '../../../src/kafka/requests/coordinator.js'
 import type { Passage } from '../../../src/testing/memory/channel.js'

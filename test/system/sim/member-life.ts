@@ -1,5 +1,5 @@
 /**
- * One life of a member: a whole client in a simulated process, which leads its roles, writes under them, and notes what it was told.
+ * One life of a member: a whole client in a simulated process, which leads its roles, writes under them, and records what it was told.
  *
  * It behaves as an application would; faults come from outside.
  */
@@ -241,7 +241,7 @@ export class MemberLife {
     }
   }
 
-  /** Notes a handle that this life was given. */
+  /** Records a handle that this life was given. */
   trackTenure(leadership: Leadership): Tenure {
     const { history, counts, process, clock, memberId } = this.#options
     const { role, term } = leadership
@@ -361,7 +361,7 @@ export class MemberLife {
     )
   }
 
-  /** Makes a write of so many records, each with the value that `write` is given, and notes its outcome. */
+  /** Makes a write of so many records, each with the value that `write` is given, and records its outcome. */
   async attempt(
     leadership: Leadership,
     records: number,

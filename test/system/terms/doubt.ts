@@ -91,7 +91,7 @@ export class Leader {
   }
 }
 
-/** Notes every request of the proxy's client, in order of arrival. */
+/** Records every request of the proxy's client, in order of arrival. */
 export function recorded(proxy: FrameProxy): readonly ProxiedRequest[] {
   const requests: ProxiedRequest[] = []
   const note = (request: ProxiedRequest): boolean => {

@@ -1,4 +1,4 @@
-/** Makes the wallets' topics, and notes what is written to the state topic and what compaction removes from it. */
+/** Makes the wallets' topics, and records what is written to the state topic and what compaction removes from it. */
 import { type RawRecord, readCommittedLog } from '../../../support/raw-log.js'
 import { makeTopics } from '../../../support/topics.js'
 import type { Sample } from '../checker/evidence.js'

@@ -156,7 +156,7 @@ const stepsByKind = {
   retries: stepsOfRetries,
 }
 
-/** Notes the first step that does not come about in time as a violation. */
+/** Records the first step that does not come about in time as a violation. */
 export async function comeToRest(world: FleetWorld): Promise<void> {
   const steps: Steps = {
     'the log names the living members and no others': hasTrueMembers,

@@ -85,7 +85,7 @@ export class Denials {
     return Math.max(...endsMs)
   }
 
-  /** Notes that a broker has refused a request for want of a permission. */
+  /** Records that a broker has refused a request for want of a permission. */
   trackRefusal(): void {
     this.#hasRefused = true
   }
@@ -94,7 +94,7 @@ export class Denials {
     this.#overAt = this.#world.clock.monotonicNow()
   }
 
-  /** Notes a violation if `error` is an `UNAUTHORIZED` that no recent denial explains. */
+  /** Records a violation if `error` is an `UNAUTHORIZED` that no recent denial explains. */
   judge(caller: string, error: unknown): void {
     if (!isCoordinationError(error, 'UNAUTHORIZED')) return
     const { clock, counts, history, setting } = this.#world

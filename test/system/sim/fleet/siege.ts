@@ -50,7 +50,7 @@ export async function withstandsSiege(world: FleetWorld): Promise<boolean> {
   return isOver
 }
 
-/** Notes a violation unless the first entity commits an update in time. With messages, it must also receive one. */
+/** Records a violation unless the first entity commits an update in time. With messages, it must also receive one. */
 export async function servesBystander(world: FleetWorld, beside: string, withinMs: number): Promise<void> {
   const { clock, entities, history, kind } = world
   const [entity = ''] = entities

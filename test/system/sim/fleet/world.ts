@@ -510,7 +510,7 @@ export class FleetWorld {
     this.append(0, partitionsKey, layout)
   }
 
-  /** The cluster, with the open requests and the ends of transactions noted. No log tells when a coordinator decided one. */
+  /** The cluster, with the open requests and the ends of transactions recorded. No log tells when a coordinator decided one. */
   #observed(memberId: string, process: SimulatedProcess, isOld: boolean): ServingCluster {
     const { cluster, clock } = this
     const { transactionEnds } = this.history

@@ -189,7 +189,7 @@ async function interruptAndRepeat(stage: Stage): Promise<void> {
   }
 }
 
-/** Lets time pass until `isDone`. After `restMs` it notes the violation, and kills all processes so that the story can go on. */
+/** Lets time pass until `isDone`. After `restMs` it records the violation, and kills all processes so that the story can go on. */
 async function until(world: World, violation: string, isDone: () => boolean): Promise<boolean> {
   for (let waitedMs = 0; waitedMs < restMs && !isDone(); waitedMs += stepMs) await world.advance(stepMs)
   if (isDone()) return true

@@ -1,4 +1,4 @@
-/** The code that calls entities in one process. It notes each call and its outcome, and judges only the kind of an error. */
+/** The code that calls entities in one process. It records each call and its outcome, and judges only the kind of an error. */
 import { httpErrorOf } from '../../../../../src/base/http-errors.js'
 import { sleep } from '../../../../../src/base/runtime.js'
 import type { EntitiesOf } from '../../../../../src/entities/index.js'

@@ -1,4 +1,4 @@
-/** The updates and the `receive` of one process in the world `lifecycle`. Each turn follows a plan, and notes what it saw. */
+/** The updates and the `receive` of one process in the world `lifecycle`. Each turn follows a plan, and records what it saw. */
 import { sleep } from '../../../../../src/base/runtime.js'
 import type { EntityTurn, Migration, Updatable } from '../../../../../src/fleet/index.js'
 import { isCoordinationError } from '../../../../../src/index.js'

@@ -97,7 +97,7 @@ export class Post {
     }
   }
 
-  /** Makes the record of a message, and notes it. */
+  /** Makes the record of a message, and tracks it. */
   write(sent: Omit<SentLetter, 'number'>): readonly GuardedRecord[] {
     const { letters } = this.#world.history
     const { entity, afterMs, kind, failsUntil, pauseMs, copies } = sent
