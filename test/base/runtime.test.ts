@@ -5,8 +5,8 @@ import { Worker } from 'node:worker_threads'
 import { expect, test } from 'vitest'
 import { systemRuntime } from '../../src/base/runtime.js'
 
-/** Answers on a thread of its own, and says so in the memory that it shares with the one that waits. */
-const answeringServer = `
+/** Responds on a thread of its own, and says so in the memory that it shares with the one that waits. */
+const respondingServer = `
   const { createServer } = require('node:net')
   const { parentPort, workerData } = require('node:worker_threads')
   const server = createServer((socket) => {
@@ -20,9 +20,9 @@ const answeringServer = `
   server.listen(0, '127.0.0.1', () => parentPort.postMessage(server.address().port))
 `
 
-test('a timer comes after an answer that arrived while the process stood still', async () => {
+test('a timer comes after a response that arrived while the process stood still', async () => {
   const answered = new Int32Array(new SharedArrayBuffer(4))
-  const worker = new Worker(answeringServer, { eval: true, workerData: answered })
+  const worker = new Worker(respondingServer, { eval: true, workerData: answered })
   try {
     const [port] = await once(worker, 'message')
     const socket = connect(port, '127.0.0.1')

@@ -5,7 +5,7 @@ import { CoordinationClient } from '../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../src/testing/index.js'
 import { mandate } from './mandate.js'
 
-test('run --once-per gives up on a notes topic that does not answer, and frees the role', async () => {
+test('run --once-per gives up on a notes topic that does not respond, and frees the role', async () => {
   const cluster = new MemoryCluster()
   await using broker = await startDevBroker({ cluster })
   await using client = new CoordinationClient({ kafka: cluster })

@@ -1,4 +1,4 @@
-/** The answers of `mandate fleet drain`, `move` and `plan` where a request does not do what an operator may expect. */
+/** The output of `mandate fleet drain`, `move` and `plan` where a request does not do what an operator may expect. */
 import { expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'

@@ -13,7 +13,7 @@ class Term implements GuardedTerm {
   readonly ended = new AbortController()
   readonly runtime = new ManualClock()
   deadline: number = this.runtime.monotonicNow() + leaseMs
-  /** The machine slept: nothing is known until a renewal is answered. */
+  /** The machine slept: nothing is known until a renewal gets its response. */
   isUncertain = false
   renewals = 0
   renews: () => Promise<void> = async () => undefined

@@ -9,7 +9,7 @@ import { mandate, startMandate } from './mandate.js'
 import { committedKeys, each, proofCodes, proveOn, reportOf, topicsOf } from './proofs.js'
 
 type Serve = (request: ServedRequest) => Promise<ServedOutcome>
-/** Answers in place of the sound broker `serve`, or leaves the request to it by returning undefined. */
+/** Responds in place of the sound broker `serve`, or leaves the request to it by returning undefined. */
 type Fault = (
   request: ServedRequest,
   serve: Serve,
@@ -54,7 +54,7 @@ function ignoresEpoch(api: 'AddPartitionsToTxn' | 'EndTxn'): Fault {
     request.api === api ? serve({ ...request, producerEpoch: epochOf(cluster, request.transactionalId) }) : undefined
 }
 
-/** The partition appends a batch of an old epoch, if `accepts` says so. Otherwise it answers `errorCode`. */
+/** The partition appends a batch of an old epoch, if `accepts` says so. Otherwise it responds with `errorCode`. */
 function appendsStale(accepts: (sequence: number, state?: string) => boolean = () => true, errorCode = 47): Fault {
   return (request, serve, cluster) => {
     if (request.api !== 'Produce') return undefined
@@ -275,7 +275,7 @@ describe.concurrent('a sound broker', () => {
     expect(await proveOn(brokers)).toMatchObject({ unpassed: { 'append-time': 'untried' }, code: 10, leftovers: [] })
   })
 
-  test('whose answer to a commit is lost fails no proof', async (context) => {
+  test('whose response to a commit is lost fails no proof', async (context) => {
     let commits = 0
     const { brokers } = await brokerWith(context, (request, serve) =>
       request.api === 'EndTxn' && ++commits === 1 ? serve(request).then(() => ({ kind: 'close' })) : undefined,
@@ -308,7 +308,7 @@ describe.concurrent('the clean-up', () => {
     expect(cluster.batches(scratch.topic, 0)).toEqual([])
   })
 
-  test('deletes a topic whose creation was not answered', async (context) => {
+  test('deletes a topic whose creation got no response', async (context) => {
     const { brokers } = await brokerWith(context, (request, serve) =>
       request.api === 'CreateTopics' ? serve(request).then(() => ({ kind: 'close' })) : undefined,
     )

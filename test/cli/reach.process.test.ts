@@ -13,7 +13,7 @@ afterEach(async () => {
   for (const step of undo.splice(0).reverse()) await step()
 })
 
-/** Accepts connections and never answers, as a stopped broker does. */
+/** Accepts connections and never responds, as a stopped broker does. */
 async function silentBroker(): Promise<string> {
   const server = createServer((socket) => {
     undo.push(() => socket.destroy())
@@ -77,7 +77,7 @@ test('the wait outlasts the request timeouts of the client', async () => {
   expect(told).toHaveLength(1)
 })
 
-test('a cluster that never answers ends the wait with 6 and the reason', async () => {
+test('a cluster that never responds ends the wait with 6 and the reason', async () => {
   await expect(reach([await silentBroker()], 300)).rejects.toMatchObject({
     exitCode: 6,
     message: expect.stringMatching(/^Kafka at 127.0.0.1:\d+ did not respond within 0.3 s/),

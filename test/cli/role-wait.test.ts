@@ -118,7 +118,7 @@ test('a free role is taken also behind a member that died while it waited', asyn
   await clock.settle(dead.close())
 })
 
-test('a partition counts as silent a while after its last answer', async () => {
+test('a partition counts as silent a while after its last response', async () => {
   await clock.settle(clientOf('pod-1').acquire(role))
   const client = clientOf('waiting')
   const waiting = client.acquire(role)

@@ -1,7 +1,7 @@
 /**
  * How long the command line takes from its start to its first request, compared with Node alone, and that `--help` loads no Kafka client.
  *
- * A server that never answers stands in for the broker: the first bytes that it receives are the first request.
+ * A server that never responds stands in for the broker: the first bytes that it receives are the first request.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -311,7 +311,7 @@ describeOnClusters('the verbs', (cluster) => {
     expect(documentOf(followed)).toMatchObject({ fleetTopic: `${made}_fleet`, paddingRecords: 1 + 16 * 10 })
   })
 
-  test('console prints its address, answers there, and ends by a signal', async () => {
+  test('console prints its address, responds there, and ends by a signal', async () => {
     const running = startMandate(['console', ...flags(), '--port', '0'])
     const address = await running.line((line) => line.startsWith('http://127.0.0.1:'))
     expect((await fetch(new URL('/healthz', address))).status).toBe(200)

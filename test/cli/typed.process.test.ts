@@ -1,4 +1,4 @@
-/** The command line without a Kafka: wrong flags, brokers that do not answer, and the golden vectors. */
+/** The command line without a Kafka: wrong flags, brokers that do not respond, and the golden vectors. */
 import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
 import { describe, expect, test } from 'vitest'

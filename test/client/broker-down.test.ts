@@ -58,7 +58,7 @@ describe('a coordinator that owes a marker', () => {
   })
 })
 
-describe('the warning about requests without an answer', () => {
+describe('the warning about requests without a response', () => {
   useCluster()
 
   test.each(['killBroker', 'pauseBroker'] as const)('names the broker after %s', async (fault) => {

@@ -83,7 +83,7 @@ describe('a cluster that is away', () => {
     await clock.settle(client.close())
   })
 
-  test('is named by the error of a call that got no answer', async () => {
+  test('is named by the error of a call that got no response', async () => {
     const client = newClient()
     const described = clock.settle(client.describe('pump', { timeoutMs: 2_000 }))
     await expect(described).rejects.toMatchObject({

@@ -19,7 +19,7 @@ interface Tier {
   localStart: bigint
   /** As Kafka 3.7: a remote read takes this long, and ends without records at `maxWaitMs`. */
   readMs?: number
-  /** As a quota does, the broker answers at once without records. */
+  /** As a quota does, the broker responds at once without records. */
   isDeclined?: (partition: number) => boolean
   /** As a server that is not Kafka. */
   ignoresTiers?: true
@@ -224,7 +224,7 @@ describe('a table under an eager cleaner', () => {
     expect(warnings).toEqual([])
   })
 
-  /** Each answer has one batch, as if each batch had a segment of its own. `between` runs after each. */
+  /** Each response has one batch, as if each batch had a segment of its own. `between` runs after each. */
   function oneBatchAtOnce(between: () => void): { client: CoordinationClient; warnings: string[] } {
     const kafka = interposed(cluster, async ({ request }, pass) => {
       const response = await pass()

@@ -48,7 +48,7 @@ export async function generateLogs(brokers: readonly string[], folder: string, s
       return topic !== 'compacted' || cleanedUpTo.includes(`${topic} ${partition} ${newestSegment}`)
     })
   })
-  // Kafka answers EndTxn before it writes the markers.
+  // Kafka responds to EndTxn before it writes the markers.
   await eventually(() => all.every(({ path }) => openTransactions(batchesIn(path)).at(-1) === 0))
 
   const stored = all.map(({ topic, partition, path }) => {

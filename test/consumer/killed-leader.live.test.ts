@@ -80,7 +80,7 @@ for (const { name, kind } of kinds({ nodes: 3 })) {
           else victim.stop()
           const earlier = new Set(successor.events)
           await successor.nextWhere((event) => !earlier.has(event), 'commit')
-          // The request that was held arrives, or is answered, in the successor's term.
+          // The request that was held arrives, or gets its response, in the successor's term.
           request.release()
           if (isKilled) {
             members.delete(request.clientId)

@@ -52,7 +52,7 @@ describeWithKafka('the memory of reading', { nodes: 1, transactionVersion: 2 }, 
     const { table } = await measure(shape, ['table'])
     // 2 MB of values, and up to 400 bytes for each key, its entry and its Buffer object. The log has 40 MB or more.
     expect(table.keptMb).toBeLessThan(10)
-    // The values, and an answer to Fetch that the connection may still hold.
+    // The values, and a response to Fetch that the connection may still hold.
     expect(table.buffersMb).toBeLessThan(4)
   })
 

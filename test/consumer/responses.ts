@@ -1,4 +1,4 @@
-/** The cluster in memory with changed answers, for what only real brokers do. */
+/** The cluster in memory with changed responses, for what only real brokers do. */
 import type { ApiName, ApiRequest, ApiResponse, CommittedPartition } from '../../src/kafka/requests/api-table.js'
 import type { ConnectableCluster } from '../../src/kafka/requests/connection.js'
 import { settingsOf } from '../../src/options/settings.js'
@@ -8,7 +8,7 @@ import { interposed, type Sent } from '../support/interposed.js'
 import { silentLogger } from '../support/logger.js'
 import { clock, cluster } from '../support/memory.js'
 
-/** Each function returns the fields that it replaces in the answer. */
+/** Each function returns the fields that it replaces in the response. */
 export type Changes = {
   [A in ApiName]?: (response: ApiResponse<A>, request: ApiRequest<A>) => Partial<ApiResponse<A>>
 }

@@ -8,7 +8,7 @@ import { fetched, responding, servicesOn } from './responses.js'
 
 useCluster()
 
-/** Each answer has one batch. `between` runs after each. */
+/** Each response has one batch. `between` runs after each. */
 const batchByBatch = (between: () => void = () => undefined) =>
   responding(
     fetched(({ batches }) => {
@@ -162,7 +162,7 @@ describe('a table that meets a hole', () => {
     expect([treated.length, warnings]).toEqual([1, []])
   })
 
-  test('can be cancelled while it asks for the settings, and does without them if no answer comes', async () => {
+  test('can be cancelled while it asks for the settings, and does without them if no response comes', async () => {
     const { client } = await holed()
     const lost = cluster.rule({ api: 'DescribeConfigs', times: 99 }, { do: 'drop' })
     const stop = new AbortController()

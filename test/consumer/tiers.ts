@@ -76,7 +76,7 @@ export async function asReader(cluster: KafkaCluster, topics: readonly string[])
   )
   await withAdmin(cluster, async (admin) => {
     await admin.createAcls({ acl })
-    // The controller answers before it has told the broker.
+    // The controller responds before it has told the broker.
     for (const entry of acl) await eventually(async () => (await admin.describeAcls(entry)).resources.length > 0)
   })
   const brokers = [`127.0.0.1:${cluster.nodes[0]?.saslPort}`]

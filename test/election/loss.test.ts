@@ -21,7 +21,7 @@ const held: HeldTerm = { token: token('100:5'), lastLeaseOffset: 10n, memberId: 
 
 const quiet: readonly [string, readonly ReadRecord[]][] = [
   ['my own lease alone', [mine]],
-  ['my renewal, read before its answer came', [mine, lease(20, { member: 'a', token: '100:5', of: a, term: 10 })]],
+  ['my renewal, read before its response came', [mine, lease(20, { member: 'a', token: '100:5', of: a, term: 10 })]],
   ['old tombstones and leases below mine, as a re-read brings them', [leaseTombstone(5, { header: '100:4' }), mine]],
   ['a forged record below mine', [lease(5, { token: '300:0' }), mine]],
   ['registrations of others', [mine, registration(20, 'b', { of: b })]],

@@ -97,7 +97,7 @@ const scene = fc
     return { records, state: fold(records), self, now }
   })
 
-/** Instants at which an answer could change: each receipt, with lengths and staggers added, and a grid. */
+/** Instants at which a result could change: each receipt, with lengths and staggers added, and a grid. */
 function instantsBetween(state: RoleState, self: Self, from: number, to: number): readonly number[] {
   const receipts = [
     self.ownRegistration?.receivedAt ?? 0,
@@ -117,7 +117,7 @@ function instantsBetween(state: RoleState, self: Self, from: number, to: number)
 }
 
 describe('evaluate', () => {
-  it('waits until the earliest instant at which its answer changes', () => {
+  it('waits until the earliest instant at which its result changes', () => {
     let waits = 0
     fc.assert(
       fc.property(scene, ({ state, self, now }) => {
@@ -165,7 +165,7 @@ describe('evaluate', () => {
     for (const count of Object.values(counts)) expect(count).toBeGreaterThan(20)
   })
 
-  it('reads no clock: moving every instant by the same time moves the answer by that time', () => {
+  it('reads no clock: moving every instant by the same time moves the result by that time', () => {
     const moved = (evaluation: Evaluation, by: number): Evaluation => {
       if (evaluation.decision === 'wait' && evaluation.until !== undefined)
         return { ...evaluation, until: evaluation.until + by }

@@ -5,7 +5,7 @@ import { judgeStranger } from '../../src/election/stranger.js'
 import { token } from './support.js'
 
 interface Step {
-  /** When the lookup is sent; it is answered 2 ms later. */
+  /** When the lookup is sent; it gets its response 2 ms later. */
   readonly at: number
   readonly idAndEpoch?: string
   readonly found?: boolean

@@ -295,7 +295,7 @@ describe('rule 5: superseded', () => {
   it('never by my own registration or lease, however often it is read or sent again', () => {
     const again = registration(40, 'a', { of: a, at: 1500 })
     expect(evaluate(fold([regA, again]), selfA, 2000, policy)).toEqual(challenge('schedule', 1500))
-    // The tailer delivers the record before the produce was answered.
+    // The tailer delivers the record before the produce got its response.
     expect(evaluate(fold([regA]), self('a', a, undefined), 2000, policy).decision).toBe('register')
   })
 

@@ -75,8 +75,8 @@ test.each<[string, number, string, (body: string) => Promise<Answer>]>([
   ['no JSON', 400, 'not JSON', (body) => post(body.slice(1))],
   ['no deadline', 400, 'deadline', () => post(bodyOf({ deadline: undefined }))],
 ])('a request with %s gets %i', async (_, status, reason, send) => {
-  const answer = await send(bodyOf())
-  expect(answer).toMatchObject({ status, body: expect.stringContaining(reason), headers: { connection: 'close' } })
+  const response = await send(bodyOf())
+  expect(response).toMatchObject({ status, body: expect.stringContaining(reason), headers: { connection: 'close' } })
 })
 
 test.each([-5_000, idMs])('a request whose deadline is in %i ms does not run', async (ms) => {

@@ -11,7 +11,7 @@ beforeEach(() => createTopics(1))
 const advice = /Object\.assign\(error, \{ retriable: false \}\).*retriable: true/
 const marked = (retriable: boolean): Error => Object.assign(new Error('Marked'), { retriable })
 
-/** Feeds `in` to `orders`. Each call of the function asks `errorOf`, and gets its answer after 5 ms. */
+/** Feeds `in` to `orders`. Each call of the function asks `errorOf`, and gets its result after 5 ms. */
 async function feeding(errorOf: (value: string) => Error | undefined, memberId = 'a') {
   const watched = processOf(memberId)
   const { feed, fleet } = await served(watched)

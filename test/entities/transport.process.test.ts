@@ -184,12 +184,12 @@ describe('a mounted handler', () => {
     const app = express().use(express.raw({ type: () => true }))
     const { handler, address } = await httpMember({ address: await listen(createServer(app)), secret, listen: false })
     app.use(handler)
-    const answer = await call(
+    const response = await call(
       `${address}/_mandate/accounts/a`,
       { method: 'POST', headers: { 'mandate-signature': 'x' } },
       '{}',
     )
-    expect(answer).toMatchObject({ status: 500, body: expect.stringContaining('mount the handler before') })
+    expect(response).toMatchObject({ status: 500, body: expect.stringContaining('mount the handler before') })
   })
 })
 

@@ -171,7 +171,7 @@ function isMarker(batch: Buffer): boolean {
 
 /**
  * Appends what the cleaner leaves of each member's renewals: bare markers, and then renewals with their markers. All are copies of the
- * member's last batches at new offsets, which the checksum does not cover. Answers the number of members.
+ * member's last batches at new offsets, which the checksum does not cover. Returns the number of members.
  */
 function lengthen(segment: string, markers: number, renewals: number): number {
   const batches = batchesIn(segment)

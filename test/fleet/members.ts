@@ -56,7 +56,7 @@ export async function use({ fleet }: Process, count: number): Promise<readonly O
   return handles
 }
 
-/** The member's next commit meets the fault, and its repetition an answer that tells nothing. */
+/** The member's next commit meets the fault, and its repetition a response that tells nothing. */
 export function leaveInDoubt(fault: 'drop' | 'dropAnswer', memberId: string, fleet = 'tenants'): Rule {
   const when = ({ request }: ArrivedRequest) =>
     request.api === 'EndTxn' && request.transactionalId === `${fleet}/${memberId}`

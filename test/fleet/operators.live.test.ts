@@ -67,7 +67,7 @@ describeWithOwnKafka('a fleet on a cluster with ACLs', withRights, (cluster) => 
       } else await expect(one.join()).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
 
       await allow(AclResourceTypes.TRANSACTIONAL_ID, `${fleet}/`, ResourcePatternTypes.PREFIXED)
-      // The controller answers before the broker goes by the new permission.
+      // The controller responds before the broker goes by the new permission.
       while (!one.health().isReady) {
         await one.join().catch((error: unknown) => {
           if (!isCoordinationError(error, 'UNAUTHORIZED')) throw error

@@ -1,4 +1,4 @@
-/** What a caller of an entity's `send` is told when the answer to a commit is lost and somebody else bumps the member's epoch meanwhile. */
+/** What a caller of an entity's `send` is told when the response to a commit is lost and somebody else bumps the member's epoch meanwhile. */
 import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
@@ -15,7 +15,7 @@ const leaseMs = 120_000
 const requestTimeoutMs = 3_000
 
 for (const { name, kind } of kinds()) {
-  describeWithKafka(`a write of an entity whose commit stays unanswered (${name})`, kind, (cluster) => {
+  describeWithKafka(`a write of an entity whose commit gets no response (${name})`, kind, (cluster) => {
     test.each([
       ['resolves, if the broker had committed it', 'holdAnswer'],
       ['is repeated, if the broker never got the commit', 'hold'],

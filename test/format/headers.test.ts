@@ -61,7 +61,7 @@ describe('an incarnation', () => {
     expect(decodeIncarnation(new Uint8Array(32))).toStrictEqual({ id: new Uint8Array(16), birth: 0n, registeredAt: 0n })
   })
 
-  it('keeps no memory of the answer that it came in', () => {
+  it('keeps no memory of the response that it came in', () => {
     const memory = new Uint8Array(1000)
     const incarnation = decodeIncarnation(memory.subarray(100, 132))
     expect(incarnation?.id.buffer.byteLength).toBe(16)

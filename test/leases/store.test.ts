@@ -151,7 +151,7 @@ describe('transactions', () => {
   )
 
   test(
-    'a release is reported although a new owner came before its answer',
+    'a release is reported although a new owner came before its response',
     onRunningClock(async () => {
       const [a, b] = [startStore('a').store, startStore('b').store]
       await signalOf(a)
@@ -165,7 +165,7 @@ describe('transactions', () => {
 
   for (const api of ['InitProducerId', 'AddPartitionsToTxn', 'Produce', 'EndTxn'] as const) {
     test(
-      `a lost answer to ${api} fails no call`,
+      `a lost response to ${api} fails no call`,
       onRunningClock(async () => {
         const { store } = startStore('a')
         const rule = cluster.rule({ api }, { do: 'dropAnswer' })

@@ -1,4 +1,4 @@
-/** Every public call that takes options answers the same slips in the same way. */
+/** Every public call that takes options responds to the same slips in the same way. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { IncomingMessage, ServerResponse } from 'node:http'
 import { Socket } from 'node:net'

@@ -8,7 +8,7 @@ import { rounds } from '../support/form.js'
 import { kafkaAt } from '../support/kafkajs.js'
 
 test.each([
-  ['is used again after its answer', false],
+  ['is used again after its response', false],
   ['stays as it is if a socket may still hold it (I9, unknown outcome)', true],
 ])("a batch's memory %s", async (_, isCut) => {
   await using broker = await startDevBroker()

@@ -16,7 +16,7 @@ import { makeTopics } from '../support/topics.js'
 const values = Array.from({ length: 300 }, (_, index) => JSON.stringify({ device: `pump-${index}`, state: 'open' }))
 
 describeWithKafka('guarded records with compression', { nodes: 1, transactionVersion: 2 }, (cluster) => {
-  /** Writes all values, each in a call of its own, through a network that loses the answer to the first Produce. */
+  /** Writes all values, each in a call of its own, through a network that loses the response to the first Produce. */
   async function write(compression: Compression): Promise<{ readonly topic: string; readonly coordination: string }> {
     const { bootstrap } = cluster()
     const [topic, coordination] = [freshName('compressed'), freshName('coordination')]
@@ -65,7 +65,7 @@ describeWithKafka('guarded records with compression', { nodes: 1, transactionVer
     }
   }
 
-  test('gzip: each record is there once although an answer was lost, and every consumer reads it', async () => {
+  test('gzip: each record is there once although a response was lost, and every consumer reads it', async () => {
     const { topic, coordination } = await write('gzip')
     const log = await readCommittedLog(cluster().bootstrap, topic)
     expect(log.map(({ value, outcome }) => [String(value), outcome])).toEqual(

@@ -234,7 +234,7 @@ test('the search for a missing topic ends with the term', async () => {
   expect(lookups.treated).toEqual([])
 })
 
-test('a lookup without an answer holds up other sends for one request timeout, and does not cost the lease', async () => {
+test('a lookup without a response holds up other sends for one request timeout, and does not cost the lease', async () => {
   const writer = await clock.settle(newClient({ leaseMs: 9_000, requestTimeoutMs: 1_000 }).acquire('valve'))
   const when = ({ request }: { readonly request: object }): boolean => JSON.stringify(request).includes('slow')
   cluster.rule({ api: 'Metadata', when, times: 1_000 }, { do: 'drop' })

@@ -1,5 +1,5 @@
 /**
- * `send` under concurrency on a real broker: many callers, some of them wrong, share transactions; each gets its own answer, and the
+ * `send` under concurrency on a real broker: many callers, some of them wrong, share transactions; each gets its own result, and the
  * raw log agrees with all of them.
  */
 import type { Kafka } from 'kafkajs'
@@ -27,7 +27,7 @@ interface Call {
   readonly records: readonly GuardedRecord[]
   /** Of partition 0 of the topic `plain`. */
   readonly offset?: string
-  /** What it must be answered: undefined = its offsets. */
+  /** What it must get: undefined = its offsets. */
   readonly expected: { readonly code: string; readonly kafkaCode?: number } | undefined
   outcome?: { readonly positions: readonly RecordPosition[] } | { readonly error: unknown }
 }
@@ -122,7 +122,7 @@ describeWithKafka('send from many callers', { nodes: 1, transactionVersion: 2 },
       }
     }
     expect(visible.size, 'nothing else is visible').toBe(accepted.length)
-    // EndTxn is answered before the group has heard of it.
+    // EndTxn gets its response before the group has heard of it.
     const last = accepted.findLast(({ offset }) => offset !== undefined)
     await expect.poll(() => groupOffset(kafka, group, topics.plain), { timeout: 60_000 }).toBe(last?.offset)
     expect(await existingTopics(kafka), 'asking for a topic does not make it').not.toContain(topics.missing)

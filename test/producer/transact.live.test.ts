@@ -28,7 +28,7 @@ async function groupOffset(bootstrap: readonly string[], groupId: string, topic:
   }
 }
 
-/** Resolves when the group has committed that offset: EndTxn is answered before the group has heard of it. */
+/** Resolves when the group has committed that offset: EndTxn gets its response before the group has heard of it. */
 async function untilCommitted(
   bootstrap: readonly string[],
   groupId: string,
@@ -46,7 +46,7 @@ const offsetsOf = (consumerGroupId: string, topic: string, offset: string): Guar
 describeWithKafka('a guarded transaction', { nodes: 1, transactionVersion: 2 }, (cluster) => {
   discardMembersAfterEach()
 
-  test('writes all of its records or none, to several partitions, and answers with their places', async () => {
+  test('writes all of its records or none, to several partitions, and returns their places', async () => {
     const { bootstrap } = cluster()
     const role = freshName('transact')
     const topic = await guardedTopic(bootstrap, 3)

@@ -66,8 +66,8 @@ test('no look-up begins inside transact', async () => {
 })
 
 test.each<[string, Fault]>([
-  ['no answer', () => undefined],
-  ['half an answer', (response) => response.write('{"sch')],
+  ['no response', () => undefined],
+  ['half a response', (response) => response.write('{"sch')],
 ])('the deadline ends the wait for %s, and closes the socket', async (_, fault) => {
   stub.fault = fault
   const failed = vi.fn()
@@ -84,7 +84,7 @@ test.each<[string, Fault]>([
   ['503', respond(503, '<html>')],
   ['429', respond(429, 'null')],
   ['a reset', (response) => response.destroy()],
-  ['a reset within the answer', (response) => response.write('{"sch', () => response.destroy())],
+  ['a reset within the response', (response) => response.write('{"sch', () => response.destroy())],
 ])('a request is repeated after %s', async (_, fault) => {
   stub.fault = fault
   const { registry, timersSet } = timedRegistry()
@@ -95,7 +95,7 @@ test.each<[string, Fault]>([
   expect(await decoded).toBe(7)
 })
 
-test.each(['first', 'second'])('a request without a response is sent again, and the %s may answer', async (which) => {
+test.each(['first', 'second'])('a request without a response is sent again, and the %s may respond', async (which) => {
   const held: ServerResponse[] = []
   stub.fault = (response) => held.push(response)
   const decoded = stub.client({ runtime: clock }).decode(ofSecondSchema)

@@ -1,4 +1,4 @@
-/** A registry for one test that answers the look-ups of Confluent's API, or fails as the test wants. */
+/** A registry for one test that responds to the look-ups of Confluent's API, or fails as the test wants. */
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -20,7 +20,7 @@ const contextOf = (subject: string | null): string => /^:[^:]+:/.exec(subject ??
 
 export class StubRegistry {
   readonly requests: IncomingMessage[] = []
-  /** Answers in place of the registry while it is set. */
+  /** Responds in place of the registry while it is set. */
   fault: Fault | undefined
   url = ''
   readonly #schemas: { readonly subject: string; readonly response: Reply }[] = []

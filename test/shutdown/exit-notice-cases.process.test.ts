@@ -87,7 +87,7 @@ test.each(['exit 7', 'SIGUSR2'])('twelve clients send their notices at %s, witho
   expect([tombstones.filter((one) => one.startsWith('exited')).length, stderr]).toEqual([12, ''])
 })
 
-test('twelve roles take one Produce for each broker, and the process waits for no answer', async () => {
+test('twelve roles take one Produce for each broker, and the process waits for no response', async () => {
   const { broker, start, tombstones } = await stage(3)
   const proxy = await startFrameProxy(broker.bootstrap)
   onTestFinished(() => proxy.close())

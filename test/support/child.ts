@@ -13,7 +13,7 @@ import { projectPath } from './project-root.js'
 import { hangsAfterMs } from './timeouts.js'
 
 /**
- * Options of `node` for programs under test. Brokers that are away, or slow to answer on a busy machine, make the library warn on standard
+ * Options of `node` for programs under test. Brokers that are away, or slow to respond on a busy machine, make the library warn on standard
  * error, where tests look for faults.
  */
 export const strictNode: readonly string[] = ['--unhandled-rejections=strict', '--disable-warning=MandateWarning']

@@ -23,8 +23,8 @@ export async function bumpOnce(coordinator: WireConnection, transactionalId: str
     response.int32()
     const errorCode = response.int16()
     if (errorCode === 0) return { producerId: response.int64(), producerEpoch: response.int16() }
-    // CONCURRENT_TRANSACTIONS passes, and so does what a broker answers that begins to be the coordinator; else the test runs out.
-    if (![51, 14, 15, 16].includes(errorCode)) throw new Error(`InitProducerId answered ${errorCode}`)
+    // CONCURRENT_TRANSACTIONS passes, and so does the error of a broker that begins to be the coordinator; else the test runs out.
+    if (![51, 14, 15, 16].includes(errorCode)) throw new Error(`InitProducerId responded with ${errorCode}`)
   }
 }
 

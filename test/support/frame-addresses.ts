@@ -1,5 +1,5 @@
 /**
- * Replaces the broker addresses in an answer's body, so that a client goes on through the proxy: Metadata v0-v12 and
+ * Replaces the broker addresses in a response's body, so that a client goes on through the proxy: Metadata v0-v12 and
  * FindCoordinator v0-v6. Everything else in the bytes stays as it was.
  *
  * Produce from v10 and Fetch from v16 can name a new leader in tagged fields (KIP-951); neither this project nor kafkajs

@@ -1,5 +1,5 @@
 /**
- * What other servers that speak Kafka's protocol offer and answer, for the frame proxy to put on real Kafka.
+ * What other servers that speak Kafka's protocol offer and respond, for the frame proxy to put on real Kafka.
  *
  * A profile imitates request versions and error codes, and nothing else of a server.
  */
@@ -11,7 +11,7 @@ export interface ServerProfile {
   /** Whether the APIs that `newest` does not name are offered as Kafka offers them. */
   readonly offersOthers: boolean
   readonly hasFeatures: boolean
-  /** The error codes that are answered in place of Kafka's. */
+  /** The error codes that are returned in place of Kafka's. */
   readonly codes: Readonly<Record<number, number>>
 }
 
@@ -77,7 +77,7 @@ export function newestVersion({ newest, offersOthers }: ServerProfile, apiKey: n
   return newest[apiKey] ?? (offersOthers ? Number.POSITIVE_INFINITY : -1)
 }
 
-/** The body of Kafka's answer as the server would give it. */
+/** The body of Kafka's response as the server would give it. */
 export function responseOf(profile: ServerProfile, apiKey: number, apiVersion: number, body: Buffer): Buffer {
   if (apiKey === apiKeys.ApiVersions) return offeredVersions(profile, apiVersion, body)
   if (Object.keys(profile.codes).length === 0) return body
@@ -109,7 +109,7 @@ function offeredVersions(profile: ServerProfile, apiVersion: number, body: Buffe
   return writer.bytes(reader.bytes(reader.remaining)).toBuffer()
 }
 
-/** Where an answer about a transactional id has its error codes. Knows the versions up to Redpanda's. */
+/** Where a response about a transactional id has its error codes. Knows the versions up to Redpanda's. */
 function codeOffsets(apiKey: number, apiVersion: number, body: Buffer): readonly number[] {
   const reader = new WireReader(body)
   const flexible = isFlexible(apiKey, apiVersion)

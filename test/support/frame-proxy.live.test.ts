@@ -139,7 +139,7 @@ describeWithKafka('a proxy before one broker', { nodes: 1, transactionVersion: 2
     proxy = await startFrameProxy(cluster().bootstrap)
     const kafka = kafkaAt(proxy.bootstrap, {
       connectionTimeout: 3_000,
-      // What is sent in vain waits for all of it, and what is not must get its answer on a busy machine.
+      // What is sent in vain waits for all of it, and what is not must get its response on a busy machine.
       requestTimeout: 3_000,
       retry: { initialRetryTime: 20, maxRetryTime: 20, retries: 3 },
     })
@@ -195,7 +195,7 @@ describeWithKafka('a proxy before one broker', { nodes: 1, transactionVersion: 2
     expect(await endOffset(broker(), topic)).toBe(3n)
   })
 
-  test('delay and delayAnswer: the answer comes late, and is the broker’s', async () => {
+  test('delay and delayAnswer: the response comes late, and is the broker’s', async () => {
     for (const fault of [
       { do: 'delay', ms: 150 },
       { do: 'delayAnswer', ms: 150 },
@@ -226,7 +226,7 @@ describeWithKafka('a proxy before one broker', { nodes: 1, transactionVersion: 2
     expect(await endOffset(broker(), topic)).toBe(2n)
   })
 
-  test('rewriteAnswer: the client gets another answer', async () => {
+  test('rewriteAnswer: the client gets another response', async () => {
     const notLeader = 6
     proxy.rule(
       { api: 'Produce' },

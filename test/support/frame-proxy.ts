@@ -12,17 +12,17 @@ import { advertisesAddresses, redirectAddresses } from './frame-addresses.js'
 import { newestVersion, responseOf, type ServerProfile } from './frame-profiles.js'
 import {
   type ApiKeyName,
-  answerBodyOffset,
   apiName,
   FrameSplitter,
   framed,
   isFlexible,
   parseAddress,
+  responseBodyOffset,
   WireReader,
   wireClientId,
 } from './wire.js'
 
-/** What happens to a request that matches a rule, or to its answer. */
+/** What happens to a request that matches a rule, or to its response. */
 export type Fault =
   /** The broker receives the request `ms` later. */
   | { readonly do: 'delay'; readonly ms: number }
@@ -32,13 +32,13 @@ export type Fault =
   | { readonly do: 'hold' }
   /** The connection is cut before the broker receives the request. */
   | { readonly do: 'cut' }
-  /** The broker applies the request, and the answer is lost. */
+  /** The broker applies the request, and the response is lost. */
   | { readonly do: 'dropAnswer' }
-  /** The broker applies the request, and the answer arrives `ms` later. */
+  /** The broker applies the request, and the response arrives `ms` later. */
   | { readonly do: 'delayAnswer'; readonly ms: number }
-  /** The broker applies the request, and the answer arrives when the test releases it. */
+  /** The broker applies the request, and the response arrives when the test releases it. */
   | { readonly do: 'holdAnswer' }
-  /** The broker applies the request, and the connection is cut in place of an answer. */
+  /** The broker applies the request, and the connection is cut in place of a response. */
   | { readonly do: 'cutAnswer' }
   /** The client gets another body in place of the broker's, in the same version. */
   | { readonly do: 'rewriteAnswer'; readonly rewrite: (body: Buffer) => Buffer }
@@ -66,9 +66,9 @@ export interface ProxiedRequest {
   readonly body: Buffer
   /** Whether `text` occurs in the body as UTF-8: a role's name, a topic's. */
   mentions(text: string): boolean
-  /** The body of the broker's own answer: from here on the broker has applied it. Rejects if it will never come. */
+  /** The body of the broker's own response: from here on the broker has applied it. Rejects if it will never come. */
   readonly responded: Promise<Buffer>
-  /** Lets a held request, or a held answer, go on. */
+  /** Lets a held request, or a held response, go on. */
   release(): void
 }
 
@@ -80,7 +80,7 @@ export interface Rule {
   hit(n?: number): Promise<ProxiedRequest>
   /** Releases what was held so far. */
   release(): void
-  /** Ends the rule. Requests and answers that it holds stay held. */
+  /** Ends the rule. Requests and responses that it holds stay held. */
   remove(): void
 }
 
@@ -112,7 +112,7 @@ interface ActiveRule extends Rule {
   fail(error: Error): void
 }
 
-/** Starts a proxy in front of the brokers of `bootstrap`; others are added when an answer advertises them. */
+/** Starts a proxy in front of the brokers of `bootstrap`; others are added when a response advertises them. */
 export async function startFrameProxy(bootstrap: readonly string[], profile?: ServerProfile): Promise<FrameProxy> {
   const proxy = new FrameProxy(profile)
   for (const broker of bootstrap) await proxy.addressOf(broker)
@@ -301,7 +301,7 @@ export class FrameProxy {
   }
 }
 
-/** Keeps a rejection that no test awaits, such as that of a lost answer, from failing the test run. */
+/** Keeps a rejection that no test awaits, such as that of a lost response, from failing the test run. */
 function ignoredUnlessAwaited(): void {}
 
 function activeRule(match: RequestMatch, fault: Fault): ActiveRule {
@@ -488,7 +488,7 @@ class ProxiedConnection {
     const exchange = this.#inFlight.get(correlationId)
     if (exchange === undefined) return
     this.#inFlight.delete(correlationId)
-    const at = answerBodyOffset(exchange.request.apiKey, exchange.request.apiVersion, frame)
+    const at = responseBodyOffset(exchange.request.apiKey, exchange.request.apiVersion, frame)
     const header = frame.subarray(0, at)
     const body = frame.subarray(at)
     exchange.respond(body)
@@ -525,12 +525,12 @@ class ProxiedConnection {
     } else if (this.#undelivered === 0 && !this.#awaitsTreatedResponse()) this.#upstream.end()
   }
 
-  /** A treated request's answer is waited for even without the client, because a test may look at it. */
+  /** A treated request's response is waited for even without the client, because a test may look at it. */
   #awaitsTreatedResponse(): boolean {
     return [...this.#inFlight.values()].some(({ fault }) => fault !== undefined)
   }
 
-  /** An answer that the proxy cannot treat is the test's failure: it surfaces as an unhandled rejection. */
+  /** A response that the proxy cannot treat is the test's failure: it surfaces as an unhandled rejection. */
   #fail(error: unknown): void {
     if (this.#hooks.closed.aborted) return
     this.#client.destroy()

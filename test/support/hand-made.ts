@@ -2,7 +2,7 @@
  * Sends single requests of a transactional producer, in any order: as a deposed leader or another client would, and in orders that the
  * library itself avoids.
  *
- * It checks and repeats nothing: each call answers the broker's error code. For clusters of one broker.
+ * It checks and repeats nothing: each call responds with the broker's error code. For clusters of one broker.
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { encodeBatch } from '../../src/kafka/wire/bytes/record-batch.js'
@@ -161,7 +161,7 @@ export class HandMade {
     return responses?.[0] ?? { errorCode: -1, baseOffset: -1n }
   }
 
-  /** EndTxn. Version 5 and above answers the producer id and epoch that are valid from then on, as clients of transaction version 2 use it. */
+  /** EndTxn. Version 5 and above responds with the producer id and epoch that are valid from then on, as clients of transaction version 2 use it. */
   async endTransaction(
     idAndEpoch: ProducerIdAndEpoch,
     committed: boolean,

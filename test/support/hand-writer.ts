@@ -67,11 +67,11 @@ export class HandWriter {
   static async open(bootstrap: readonly string[], transactionalId: string): Promise<HandWriter> {
     const wire = await HandMade.open(bootstrap, transactionalId)
     const { errorCode, ...idAndEpoch } = await untilIdle(() => wire.bump())
-    if (errorCode !== 0) throw new Error(`InitProducerId of '${transactionalId}' answered ${errorCode}`)
+    if (errorCode !== 0) throw new Error(`InitProducerId of '${transactionalId}' responded with ${errorCode}`)
     return new HandWriter(wire, idAndEpoch)
   }
 
-  /** One transaction with one Produce for each list of records, committed or aborted. Answers the base offsets. */
+  /** One transaction with one Produce for each list of records, committed or aborted. Returns the base offsets. */
   async transaction(
     topic: string,
     batches: readonly (readonly HandMadeRecord[])[],
@@ -95,7 +95,7 @@ export class HandWriter {
   }
 }
 
-/** Writes records to partition 0 without a transaction and answers the base offset. */
+/** Writes records to partition 0 without a transaction and returns the base offset. */
 export async function writePlainly(
   bootstrap: readonly string[],
   topic: string,
@@ -182,5 +182,5 @@ export async function batchesOf(
 }
 
 function expectNoError(api: string, errorCode: number): void {
-  if (errorCode !== 0) throw new Error(`${api} answered ${errorCode}`)
+  if (errorCode !== 0) throw new Error(`${api} responded with ${errorCode}`)
 }

@@ -27,7 +27,7 @@ export function write(partition: number, values: readonly string[], topic = 'in'
 /** Sends a request to the one broker, as another client does. */
 export async function ask<A extends ServedName>(request: ServedRequest<A>): Promise<ServedResponse<A>> {
   const outcome = await clock.settle(cluster.serve<A>(1, request, { version: 3, clientId: null }))
-  if (outcome.kind !== 'response') throw new Error(`${request.api} was not answered`)
+  if (outcome.kind !== 'response') throw new Error(`${request.api} got no response`)
   return outcome.response
 }
 

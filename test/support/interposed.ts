@@ -1,4 +1,4 @@
-/** Puts a function between clients and a cluster: it can answer a request itself, or pass it on. */
+/** Puts a function between clients and a cluster: it can respond to a request itself, or pass it on. */
 
 import type { ApiName, ApiRequest, ApiResponse, Node } from '../../src/kafka/requests/api-table.js'
 import type {
@@ -14,7 +14,7 @@ export interface Sent<A extends ApiName> {
   readonly options: RequestOptions
 }
 
-/** Answers a request; `pass` lets the cluster answer it. */
+/** Responds to a request; `pass` lets the cluster respond. */
 export type Answerer = <A extends ApiName>(
   sent: Sent<A>,
   pass: () => Promise<ApiResponse<A>>,

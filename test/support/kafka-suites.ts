@@ -33,7 +33,7 @@ export function freshName(stem: string): string {
 }
 
 /**
- * A `describe` with a shared cluster of `kind`: `cluster()` answers it within hooks and tests. A one-node kind without a version
+ * A `describe` with a shared cluster of `kind`: `cluster()` returns it within hooks and tests. A one-node kind without a version
  * runs on the cluster that the environment names, where it names one of that `transaction.version`.
  */
 export function describeWithKafka(name: string, kind: KafkaKind, suite: (cluster: () => SharedCluster) => void): void {
@@ -91,7 +91,7 @@ function throughout<T extends SharedCluster>(start: () => Promise<T>, stop?: (cl
     if (cluster !== undefined) await stop?.(cluster)
   })
   return () => {
-    if (cluster === undefined) throw new Error('cluster() is answered within hooks and tests only')
+    if (cluster === undefined) throw new Error('cluster() is returned within hooks and tests only')
     return cluster
   }
 }

@@ -93,7 +93,7 @@ export class Member {
     return error
   }
 
-  /** Acquires the role and answers its term, with the instant at which it led. */
+  /** Acquires the role and returns its term, with the instant at which it led. */
   async acquire(role: string): Promise<TermText & { readonly at: number }> {
     const { value, error, at } = await this.ask({ do: 'acquire', role })
     if (error !== undefined) throw new Error(`${this.memberId} failed to acquire: ${JSON.stringify(error)}`)

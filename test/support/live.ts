@@ -83,7 +83,7 @@ export function useAdmin(cluster: () => SharedCluster): () => Admin {
   })
   afterAll(async () => await admin?.disconnect())
   return () => {
-    if (admin === undefined) throw new Error('admin() is answered within hooks and tests only')
+    if (admin === undefined) throw new Error('admin() is returned within hooks and tests only')
     return admin
   }
 }

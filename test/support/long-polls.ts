@@ -14,7 +14,7 @@ export class LongPolls {
     return this.#waiting.size
   }
 
-  /** Answers as soon as `read` finds something that `isWorthSending`, and with whatever it finds after `maxWaitMs`. */
+  /** Responds as soon as `read` finds something that `isWorthSending`, and with whatever it finds after `maxWaitMs`. */
   answer<T>(maxWaitMs: number, read: () => T, isWorthSending: (found: T) => boolean): Promise<T> {
     const now = read()
     if (isWorthSending(now)) return Promise.resolve(now)

@@ -28,7 +28,7 @@ export async function describeRoles(bootstrap: readonly string[], transactionalI
 }
 
 /**
- * As `look`, but waits until the markers of the last transaction are written. EndTxn is answered earlier, and an epoch bump is refused with 51
+ * As `look`, but waits until the markers of the last transaction are written. EndTxn gets its response earlier, and an epoch bump is refused with 51
  * until then.
  */
 export async function lookWhenFinished(
@@ -55,7 +55,7 @@ export async function bumpByHand(bootstrap: readonly string[], transactionalId: 
       const errorCode = response.int16()
       if (errorCode === 0) return
       // CONCURRENT_TRANSACTIONS passes once the markers of the last transaction are written.
-      if (errorCode !== 51) throw new Error(`InitProducerId of '${transactionalId}' answered ${errorCode}`)
+      if (errorCode !== 51) throw new Error(`InitProducerId of '${transactionalId}' responded with ${errorCode}`)
     }
   } finally {
     connection.close()
@@ -112,13 +112,13 @@ async function describeAt(coordinator: string, transactionalId: string): Promise
       reader.tags()
       return { errorCode, state, producerId, producerEpoch }
     })
-    if (view === undefined) throw new Error(`DescribeTransactions did not answer for '${transactionalId}'`)
+    if (view === undefined) throw new Error(`DescribeTransactions did not respond for '${transactionalId}'`)
     const { errorCode, ...known } = view
     if (errorCode === 0) return { found: true, ...known }
     // TRANSACTIONAL_ID_NOT_FOUND; COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR pass.
     if (errorCode === 105) return { found: false, ...known }
     if (errorCode === 14 || errorCode === 15 || errorCode === 16) return undefined
-    throw new Error(`DescribeTransactions of '${transactionalId}' answered ${errorCode}`)
+    throw new Error(`DescribeTransactions of '${transactionalId}' responded with ${errorCode}`)
   } finally {
     connection.close()
   }

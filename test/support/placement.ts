@@ -17,9 +17,9 @@ import { WireConnection, WireWriter } from './wire.js'
 /** The topic whose partition leaders are the transaction coordinators. */
 export const transactionState = '__transaction_state'
 
-/** Leaders of a topic's partitions by broker id, in partition order; -1 for one without a leader. Asks the first broker that answers. */
+/** Leaders of a topic's partitions by broker id, in partition order; -1 for one without a leader. Asks the first broker that responds. */
 export async function leadersOf(bootstrap: readonly string[], topic: string): Promise<readonly number[]> {
-  // The first wait is short, to get past a frozen broker. A busy one answers late, and learns of a new topic late.
+  // The first wait is short, to get past a frozen broker. A busy one responds late, and learns of a new topic late.
   for (const waitMs of [1_000, 2_000, 4_000, 8_000, 16_000]) {
     for (const address of bootstrap) {
       const leaders = await withinMs(waitMs, askLeaders(address, topic)).catch(() => undefined)
@@ -43,15 +43,15 @@ async function namedController(address: string): Promise<{ id: number; address: 
   try {
     const [noTopics, createTopic] = [0, false]
     const body = new WireWriter().int32(noTopics).boolean(createTopic)
-    const answer = await connection.request('Metadata', 4, body.toBuffer())
-    answer.int32()
-    const brokers = answer.array((reader) => {
+    const response = await connection.request('Metadata', 4, body.toBuffer())
+    response.int32()
+    const brokers = response.array((reader) => {
       const broker = { id: reader.int32(), address: `${reader.string()}:${reader.int32()}` }
       reader.string()
       return broker
     })
-    answer.string()
-    const controllerId = answer.int32()
+    response.string()
+    const controllerId = response.int32()
     return brokers.find(({ id }) => id === controllerId)
   } finally {
     connection.close()
@@ -73,10 +73,10 @@ async function quorumLeader(address: string): Promise<number> {
         writer.tags()
       })
       .tags()
-    const answer = await connection.request('DescribeQuorum', 0, body.toBuffer())
-    const errorCode = answer.int16()
-    if (errorCode !== 0) throw new Error(`DescribeQuorum answered ${errorCode}`)
-    const leaders = answer.compactArray((topic) => {
+    const response = await connection.request('DescribeQuorum', 0, body.toBuffer())
+    const errorCode = response.int16()
+    if (errorCode !== 0) throw new Error(`DescribeQuorum responded with ${errorCode}`)
+    const leaders = response.compactArray((topic) => {
       topic.compactString()
       return topic.compactArray((partition) => {
         partition.int32()
@@ -109,10 +109,10 @@ export async function electPreferred(address: string, topic: string, partitions:
         writer.string(name).array(partitions, (inner, partition) => inner.int32(partition))
       })
       .int32(10_000)
-    const answer = await connection.request('ElectLeaders', 1, body.toBuffer())
-    answer.int32()
-    const errorCode = answer.int16()
-    if (errorCode !== 0) throw new Error(`ElectLeaders of '${topic}' answered ${errorCode}`)
+    const response = await connection.request('ElectLeaders', 1, body.toBuffer())
+    response.int32()
+    const errorCode = response.int16()
+    if (errorCode !== 0) throw new Error(`ElectLeaders of '${topic}' responded with ${errorCode}`)
   } finally {
     connection.close()
   }
@@ -156,10 +156,10 @@ async function askLeaders(address: string, topic: string): Promise<readonly numb
   try {
     const createTopic = false
     const body = new WireWriter().array([topic], (writer, name) => writer.string(name)).boolean(createTopic)
-    const answer = await connection.request('Metadata', 4, body.toBuffer())
-    answer.int32()
+    const response = await connection.request('Metadata', 4, body.toBuffer())
+    response.int32()
     const live = new Set(
-      answer.array((reader) => {
+      response.array((reader) => {
         const id = reader.int32()
         reader.string()
         reader.int32()
@@ -167,9 +167,9 @@ async function askLeaders(address: string, topic: string): Promise<readonly numb
         return id
       }),
     )
-    answer.string()
-    answer.int32()
-    const [found] = answer.array((reader) => {
+    response.string()
+    response.int32()
+    const [found] = response.array((reader) => {
       const errorCode = reader.int16()
       reader.string()
       reader.boolean()
@@ -192,7 +192,7 @@ async function askLeaders(address: string, topic: string): Promise<readonly numb
 
 function withinMs<T>(ms: number, promise: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`no answer within ${ms} ms`)), ms)
+    const timer = setTimeout(() => reject(new Error(`no response within ${ms} ms`)), ms)
     promise.then(resolve, reject).finally(() => clearTimeout(timer))
   })
 }

@@ -1,5 +1,5 @@
 /**
- * Where the project is, for files that are not compiled: the same answer for a source under test/ and for its compiled
+ * Where the project is, for files that are not compiled: the same result for a source under test/ and for its compiled
  * copy under build/, which lie at different depths.
  */
 import { existsSync, readFileSync } from 'node:fs'

@@ -40,9 +40,9 @@ async function limit(
       .tags(),
   )
   try {
-    const answer = await connection.request('AlterClientQuotas', 1, body.boolean(validateOnly).tags().toBuffer())
-    answer.int32()
-    const [code] = answer.compactArray((entry) => {
+    const response = await connection.request('AlterClientQuotas', 1, body.boolean(validateOnly).tags().toBuffer())
+    response.int32()
+    const [code] = response.compactArray((entry) => {
       const errorCode = entry.int16()
       entry.compactString()
       entry.compactArray((entity) => {
@@ -53,7 +53,7 @@ async function limit(
       entry.tags()
       return errorCode
     })
-    if (code !== 0) throw new Error(`AlterClientQuotas answered ${code}`)
+    if (code !== 0) throw new Error(`AlterClientQuotas responded with ${code}`)
   } finally {
     connection.close()
   }

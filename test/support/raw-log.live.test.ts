@@ -57,7 +57,7 @@ describeWithKafka('the raw log reader', { nodes: 1, transactionVersion: 2 }, (cl
     }
   })
 
-  test('reads more than one answer holds, and an empty topic', async () => {
+  test('reads more than one response holds, and an empty topic', async () => {
     const kafka = kafkaAt(cluster().bootstrap)
     const topic = freshName('raw-log')
     const producer = kafka.producer()

@@ -35,7 +35,7 @@ export interface RawRecord {
 }
 
 /**
- * How long to wait for markers of transactions that end about now: EndTxn is answered before the markers are written. What is still open
+ * How long to wait for markers of transactions that end about now: EndTxn gets its response before the markers are written. What is still open
  * then is read as `open`.
  */
 const settleMs = 2_000
@@ -91,7 +91,7 @@ interface Leader {
   readonly address: string
 }
 
-/** Asks the first broker that answers. */
+/** Asks the first broker that responds. */
 export async function findLeaders(bootstrap: readonly string[], topic: string): Promise<readonly Leader[]> {
   const failures: string[] = []
   for (const address of bootstrap) {
@@ -248,7 +248,7 @@ export async function fetch(
     reader.array((aborted) => [aborted.int64(), aborted.int64()]) // The markers are believed instead.
     return { code, logStart, records: reader.bytes(Math.max(reader.int32(), 0)) }
   })
-  if (found === undefined) throw new Error(`Fetch of ${topic}-${partition} answered nothing`)
+  if (found === undefined) throw new Error(`Fetch of ${topic}-${partition} returned nothing`)
   return found
 }
 
@@ -263,7 +263,7 @@ const abortMarker = 0
 const commitMarker = 1
 
 /**
- * Appends what the batches (message format 2) hold to `entries` and answers the offset behind the last whole batch, or
+ * Appends what the batches (message format 2) hold to `entries` and returns the offset behind the last whole batch, or
  * undefined where there is none. A batch cut off at the end is left to the next Fetch.
  */
 export function decodeBatches(bytes: Buffer, topic: string, partition: number, entries: Entry[]): bigint | undefined {

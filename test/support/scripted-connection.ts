@@ -1,8 +1,8 @@
 /**
- * A `ClusterConnection` whose answers a test writes in advance for each API. It keeps every request.
+ * A `ClusterConnection` whose responses a test writes in advance for each API. It keeps every request.
  *
  * Deadlines, the reset of a channel after a timeout, and `onlyIfIdle` work as on a real connection. A request without a
- * scripted answer goes to the cluster behind the script, and rejects if there is none.
+ * scripted response goes to the cluster behind the script, and rejects if there is none.
  */
 
 import type { ApiName, ApiRequest, ApiResponse, Node } from '../../src/kafka/requests/api-table.js'
@@ -25,15 +25,15 @@ export interface SeenRequest<A extends ApiName = ApiName> {
   readonly at: number
 }
 
-/** How a request fails instead of being answered. */
+/** How a request fails instead of getting a response. */
 export interface Failing {
   readonly fails: RequestFailureKind
   readonly written: boolean
 }
 
 /**
- * An answer; a failure; `'silent'`: written and never answered, so that its deadline ends it; or a function of the request that
- * gives one of these. `pass` lets the cluster behind the script answer.
+ * A response; a failure; `'silent'`: written but without a response, so that its deadline ends it; or a function of the request that
+ * gives one of these. `pass` lets the cluster behind the script respond.
  */
 export type Step<A extends ApiName> =
   | ApiResponse<A>
@@ -49,7 +49,7 @@ interface Pending {
   readonly fail: (kind: RequestFailureKind) => void
 }
 
-/** An answer was lost: the request left this process and its connection broke. */
+/** A response was lost: the request left this process and its connection broke. */
 export const lost: Failing = { fails: 'closed', written: true }
 /** No connection: the request never left this process. */
 export const unreachable: Failing = { fails: 'unreachable', written: false }
@@ -69,7 +69,7 @@ export class ScriptedConnection implements ClusterConnection {
     this.#behind = behind?.connectCluster(runtime)
   }
 
-  /** Answers the next requests of `api`, one step each. */
+  /** Responds to the next requests of `api`, one step each. */
   next<A extends ApiName>(api: A, ...steps: Step<A>[]): this {
     const queue = this.#steps.get(api) ?? []
     queue.push(...(steps as unknown as Step<ApiName>[]))
@@ -77,7 +77,7 @@ export class ScriptedConnection implements ClusterConnection {
     return this
   }
 
-  /** Answers every request of `api` for which there is no next step. */
+  /** Responds to every request of `api` for which there is no next step. */
   always<A extends ApiName>(api: A, step: Step<A>): this {
     this.#standing.set(api, step as unknown as Step<ApiName>)
     return this
@@ -118,7 +118,7 @@ export class ScriptedConnection implements ClusterConnection {
       | undefined
     const pass = (): Promise<ApiResponse<A>> =>
       this.#behind?.request<A>(node, channel, request, options) ??
-      Promise.reject(new Error(`the script has no answer to ${request.api}`))
+      Promise.reject(new Error(`the script has no response to ${request.api}`))
     if (step === undefined) return pass()
     return new Promise((resolve, reject) => {
       const settle = (finish: () => void): void => {

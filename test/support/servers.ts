@@ -15,7 +15,7 @@ export interface ServerKind {
   readonly debianPackage: string
   /** The path of its program; undefined where it is not installed. */
   readonly find: () => string | undefined
-  /** Puts what the server needs into the folder, and answers the arguments of the program. */
+  /** Puts what the server needs into the folder, and returns the arguments of the program. */
   readonly prepare: (port: number, folder: string, program: string) => readonly string[]
   /** What the server writes once clients can use it. */
   readonly readyLine: RegExp

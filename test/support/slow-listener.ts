@@ -1,4 +1,4 @@
-/** Stands in front of a listener and passes everything on, but answers each new connection only after a while. */
+/** Stands in front of a listener and passes everything on, but responds to each new connection only after a while. */
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 

@@ -29,7 +29,7 @@ async function create(
       const listed = await admin.listTopics()
       return topics.every(({ topic }) => listed.includes(topic))
     }
-    // The controller answers a deletion before the brokers know of it.
+    // The controller responds to a deletion before the brokers know of it.
     while (!mayExist && (await isListed())) await delay(10)
     // With ZooKeeper a deleted topic is no longer listed, but its name stays taken for a moment.
     while (!(await admin.createTopics({ topics: [...topics], waitForLeaders: false, timeout: 30_000 }))) {
@@ -95,17 +95,17 @@ async function untilKnown(broker: string, topic: string): Promise<void> {
     const mayCreate = false
     const body = new WireWriter().array([topic], (writer, name) => writer.string(name)).boolean(mayCreate)
     for (;;) {
-      const answer = await connection.request('Metadata', 4, body.toBuffer())
-      answer.int32()
-      answer.array((reader) => {
+      const response = await connection.request('Metadata', 4, body.toBuffer())
+      response.int32()
+      response.array((reader) => {
         reader.int32()
         reader.string()
         reader.int32()
         reader.string()
       })
-      answer.string()
-      answer.int32()
-      const codes = answer.array((reader) => {
+      response.string()
+      response.int32()
+      const codes = response.array((reader) => {
         const ofTopic = reader.int16()
         reader.string()
         reader.boolean()

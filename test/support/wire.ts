@@ -1,5 +1,5 @@
 /**
- * Kafka's wire protocol by hand, for tests: a socket that carries one frame and waits for its answer, and a writer and a
+ * Kafka's wire protocol by hand, for tests: a socket that carries one frame and waits for its response, and a writer and a
  * reader of Kafka's primitive types.
  *
  * It shares nothing with src/kafka/wire, so that a test can check the library against bytes that the library did not make.
@@ -104,7 +104,7 @@ export function apiName(apiKey: number): ApiKeyName | undefined {
   return nameByKey.get(apiKey)
 }
 
-/** Whether requests and answers of this version carry tagged fields in their headers. */
+/** Whether requests and responses of this version carry tagged fields in their headers. */
 export function isFlexible(apiKey: number, apiVersion: number): boolean {
   const name = nameByKey.get(apiKey)
   const first = name === undefined ? undefined : firstFlexibleVersion[name]
@@ -258,7 +258,7 @@ export class WireReader {
   }
 }
 
-/** What `read` makes of the fields behind the partition's number, in an answer about one partition of one topic. */
+/** What `read` makes of the fields behind the partition's number, in a response about one partition of one topic. */
 export function onlyPartition<T>(answer: WireReader, read: (partition: WireReader) => T): T | undefined {
   const [found] = answer.array((topic) => {
     topic.string()
@@ -288,7 +288,7 @@ export function framed(frame: Uint8Array): Buffer {
   return new WireWriter().int32(frame.length).bytes(frame).toBuffer()
 }
 
-/** Cuts a stream of bytes into frames; `push` answers those that are complete. */
+/** Cuts a stream of bytes into frames; `push` returns those that are complete. */
 export class FrameSplitter {
   #chunks: Buffer[] = []
   #length = 0
@@ -315,11 +315,11 @@ export class FrameSplitter {
   }
 }
 
-/** Where the body of an answer begins in its frame: behind the correlation id and, where flexible, the tagged fields. */
-export function answerBodyOffset(apiKey: number, apiVersion: number, frame: Buffer): number {
+/** Where the body of a response begins in its frame: behind the correlation id and, where flexible, the tagged fields. */
+export function responseBodyOffset(apiKey: number, apiVersion: number, frame: Buffer): number {
   const reader = new WireReader(frame)
   reader.int32()
-  // ApiVersions keeps the plain header for ever, so that a client can read the answer of a broker of any age.
+  // ApiVersions keeps the plain header for ever, so that a client can read the response of a broker of any age.
   if (apiKey !== apiKeys.ApiVersions && isFlexible(apiKey, apiVersion)) reader.tags()
   return reader.offset
 }
@@ -374,7 +374,7 @@ export class WireConnection {
     const waiting = this.#waiting.get(correlationId)
     if (waiting === undefined) return
     this.#waiting.delete(correlationId)
-    waiting.resolve(new WireReader(frame.subarray(answerBodyOffset(waiting.apiKey, waiting.apiVersion, frame))))
+    waiting.resolve(new WireReader(frame.subarray(responseBodyOffset(waiting.apiKey, waiting.apiVersion, frame))))
   }
 
   #fail(error: Error): void {
@@ -382,7 +382,7 @@ export class WireConnection {
     this.#waiting.clear()
   }
 
-  /** Sends one request and resolves with a reader of the answer's body. */
+  /** Sends one request and resolves with a reader of the response's body. */
   request(api: ApiKeyName, apiVersion: number, body: Buffer): Promise<WireReader> {
     const apiKey = apiKeys[api]
     this.#correlationId += 1

@@ -114,7 +114,7 @@ describe('verify', () => {
     expect((await findings()).filter((finding) => finding.includes('topic-replication'))).toEqual([])
   })
 
-  test('ends in time if a state topic does not answer', async () => {
+  test('ends in time if a state topic does not respond', async () => {
     make()
     cluster.rule({ when: isAbout('ListOffsets'), times: 1_000 }, { do: 'drop' })
     expect(await findings(['info'])).toContainEqual(expect.stringContaining('not-checked: the partition count'))

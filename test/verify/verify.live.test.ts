@@ -51,7 +51,7 @@ function openClient(
   return client
 }
 
-/** Resolves when the broker goes by the settings: the controller answers before it has told its brokers. */
+/** Resolves when the broker goes by the settings: the controller responds before it has told its brokers. */
 async function alterTopic(
   bootstrap: readonly string[],
   topic: string,
@@ -281,7 +281,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
       expect(told).toMatchObject([{ severity: 'info', role }])
     })
 
-    test('goes on where one question is not answered, and is in time', async () => {
+    test('goes on where one question gets no response, and is in time', async () => {
       const topic = await makeTopic(kafkaAt(cluster().bootstrap), tidy)
       await writePlainly(cluster().bootstrap, topic, [registrationRecord(freshName('role'), 'a')])
       const proxy = await startFrameProxy(cluster().bootstrap)
@@ -297,12 +297,12 @@ describe.each(kinds())('$name', ({ name, kind }) => {
         expect({ api, count: ofCode(findings, 'not-checked').length }).toEqual({ api, count: 1 })
         expect(namesOf(findings)).toContain('warning transaction-log')
       }
-      // Of what any broker may answer, one that is silent costs its time and no more.
+      // Of what any broker may serve, one that is silent costs its time and no more.
       proxy.rule({ api: 'DescribeAcls' }, { do: 'dropAnswer' })
       expect(ofCode(await client.verify({ timeoutMs }), 'not-checked')).toEqual([])
     })
 
-    test('rejects only where nothing answers, with the reason of its signal, and once closed', async () => {
+    test('rejects only where nothing responds, with the reason of its signal, and once closed', async () => {
       const proxy = await startFrameProxy(cluster().bootstrap)
       undo.push(() => proxy.close())
       const block = proxy.block()
@@ -387,7 +387,7 @@ describeWithOwnKafka('verify on a cluster with log-in', withRights, (cluster) =>
     )
   }
 
-  /** Resolves when the broker goes by the ACL: the controller answers before it has told its brokers. */
+  /** Resolves when the broker goes by the ACL: the controller responds before it has told its brokers. */
   async function allow(
     user: string,
     operation: AclOperationTypes,

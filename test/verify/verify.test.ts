@@ -630,7 +630,7 @@ describe('questions', () => {
     expect(sent?.request).toMatchObject({ producerId: 2n ** 63n - 1n, committed: false })
   })
 
-  test('of ids: each has its own answer', async () => {
+  test('of ids: each has its own result', async () => {
     const { runtime, connection, survey, deadline } = setUp()
     const rest = { state: '', timeoutMs: 0, startTimeMs: -1n, producerId: 1n, producerEpoch: 1, topics: [] }
     connection.next('DescribeTransactions', {

@@ -16,7 +16,7 @@ export const internalPartitions = 4
 /** One name for each partition of an internal topic: Kafka hashes a one-letter name to its character code. */
 const names: readonly string[] = ['a', 'b', 'c', 'd']
 
-/** Resolves when `address` answers and lists the brokers `ids`. Rejects with `signal.reason`. */
+/** Resolves when `address` responds and lists the brokers `ids`. Rejects with `signal.reason`. */
 export async function untilBrokersKnown(address: string, ids: readonly number[], signal: AbortSignal): Promise<void> {
   await until(address, signal, async (connection) => {
     const brokers = await listBrokers(connection)
@@ -39,7 +39,7 @@ export async function untilCoordinatorsReady(address: string, signal: AbortSigna
   }
 }
 
-/** Repeats `check` until it answers undefined; what it answered last is in the error when the signal aborts. */
+/** Repeats `check` until it returns undefined; what it returned last is in the error when the signal aborts. */
 async function until(
   address: string,
   signal: AbortSignal,
@@ -71,7 +71,7 @@ async function onConnection<T>(address: string, use: (connection: WireConnection
 }
 
 async function listBrokers(connection: WireConnection): Promise<ReadonlySet<number>> {
-  const answer = await connection.request(
+  const response = await connection.request(
     'Metadata',
     4,
     new WireWriter()
@@ -79,8 +79,8 @@ async function listBrokers(connection: WireConnection): Promise<ReadonlySet<numb
       .boolean(false)
       .toBuffer(),
   )
-  answer.int32()
-  const ids = answer.array((reader) => {
+  response.int32()
+  const ids = response.array((reader) => {
     const id = reader.int32()
     reader.string()
     reader.int32()
@@ -96,17 +96,17 @@ export async function findCoordinator(
   keyType: 0 | 1,
   key: string,
 ): Promise<{ errorCode: number; nodeId: number; address: string }> {
-  const answer = await connection.request('FindCoordinator', 2, new WireWriter().string(key).int8(keyType).toBuffer())
-  answer.int32()
-  const errorCode = answer.int16()
-  answer.string()
-  const nodeId = answer.int32()
-  return { errorCode, nodeId, address: `${answer.string()}:${answer.int32()}` }
+  const response = await connection.request('FindCoordinator', 2, new WireWriter().string(key).int8(keyType).toBuffer())
+  response.int32()
+  const errorCode = response.int16()
+  response.string()
+  const nodeId = response.int32()
+  return { errorCode, nodeId, address: `${response.string()}:${response.int32()}` }
 }
 
 async function describeTransaction(connection: WireConnection, transactionalId: string): Promise<number> {
   const body = new WireWriter().compactArray([transactionalId], (writer, id) => writer.compactString(id)).tags()
-  const answer = await connection.request('DescribeTransactions', 0, body.toBuffer())
-  answer.int32()
-  return answer.compactArray((reader) => reader.int16())[0] ?? -1
+  const response = await connection.request('DescribeTransactions', 0, body.toBuffer())
+  response.int32()
+  return response.compactArray((reader) => reader.int16())[0] ?? -1
 }

@@ -96,7 +96,7 @@ export class ServerProcess {
 
   async pause(): Promise<void> {
     this.#signal('SIGSTOP')
-    // Until the system has stopped it, it may still answer; where there is no /proc nobody can tell.
+    // Until the system has stopped it, it may still respond; where there is no /proc nobody can tell.
     const stat = `/proc/${this.pid}/stat`
     while (existsSync(stat) && !readFileSync(stat, 'utf8').includes(') T ')) await delay(1)
   }

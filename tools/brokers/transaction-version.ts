@@ -5,23 +5,23 @@ import { WireConnection, WireWriter } from '../../test/support/wire.js'
 export async function transactionVersion(address: string): Promise<number> {
   const connection = await WireConnection.open(address)
   const body = new WireWriter().compactString('test').compactString('1').tags().toBuffer()
-  const answer = await connection.request('ApiVersions', 3, body)
-  const errorCode = answer.int16()
-  if (errorCode !== 0) throw new Error(`ApiVersions answered ${errorCode}`)
-  answer.compactArray((reader) => {
+  const response = await connection.request('ApiVersions', 3, body)
+  const errorCode = response.int16()
+  if (errorCode !== 0) throw new Error(`ApiVersions responded with ${errorCode}`)
+  response.compactArray((reader) => {
     reader.bytes(6)
     reader.tags()
   })
-  answer.int32()
+  response.int32()
   let level = 0
-  for (let left = answer.unsignedVarint(); left > 0; left -= 1) {
-    const tag = answer.unsignedVarint()
-    const size = answer.unsignedVarint()
+  for (let left = response.unsignedVarint(); left > 0; left -= 1) {
+    const tag = response.unsignedVarint()
+    const size = response.unsignedVarint()
     if (tag !== 2) {
-      answer.bytes(size)
+      response.bytes(size)
       continue
     }
-    answer.compactArray((reader) => {
+    response.compactArray((reader) => {
       const feature = reader.compactString()
       const maximum = reader.int16()
       reader.int16()

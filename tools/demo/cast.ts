@@ -107,7 +107,7 @@ export class Cast {
     return this.writes.filter((write) => write.term === term.term && write.outcome === outcome)
   }
 
-  /** Resolves with what `found` answers, as soon as that is not undefined; rejects, naming `what`, after `longestWaitMs`. */
+  /** Resolves with what `found` returns, as soon as that is not undefined; rejects, naming `what`, after `longestWaitMs`. */
   async until<T>(what: string, found: () => T | undefined): Promise<T> {
     let expired = false
     const timer = setTimeout(() => {

@@ -37,7 +37,7 @@ const { tell, detail } = narratorOf(isVerbose)
 /** Names on a broker that is the demo's alone. */
 const ownNames: Names = { role: 'controller', coordinationTopic: '__coordination_state', commandsTopic: 'commands' }
 
-/** Runs the demo; answers whether everything held. Rejects with the signal's reason when it aborts. */
+/** Runs the demo; returns whether everything held. Rejects with the signal's reason when it aborts. */
 async function demo(signal: AbortSignal): Promise<boolean> {
   if (startsKafka) return await onOwnKafka(signal)
   const named = namedBrokers()

@@ -12,7 +12,7 @@ import { machineNow } from './events.js'
 const concurrentTransactions = 51
 const timeoutMs = 5_000
 
-/** Kafka's answer: its code and the name that Kafka gives it. */
+/** Kafka's response: its code and the name that Kafka gives it. */
 export interface KafkaAnswer {
   readonly code: number
   readonly name: string
@@ -32,12 +32,12 @@ export async function addPartitionUnder(
     .int64(BigInt(producerId))
     .int16(Number(producerEpoch))
     .array([topic], (writer, name) => writer.string(name).array([0], (inner, partition) => inner.int32(partition)))
-  // Version 2 is the first that may answer 90, PRODUCER_FENCED; before, an old epoch was 47.
+  // Version 2 is the first that may respond with 90, PRODUCER_FENCED; before, an old epoch was 47.
   const giveUpAt = machineNow() + timeoutMs
   return await onConnection(coordinator, async (connection) => {
     for (;;) {
       const code = await ask(connection, body.toBuffer())
-      // While the coordinator completes a transaction of the role it answers 51 to every token, so the request is repeated.
+      // While the coordinator completes a transaction of the role it responds with 51 to every token, so the request is repeated.
       if (code !== concurrentTransactions || machineNow() > giveUpAt) return { code, name: nameOf(code) }
       await delay(1)
     }
@@ -45,9 +45,9 @@ export async function addPartitionUnder(
 }
 
 async function ask(connection: WireConnection, body: Buffer): Promise<number> {
-  const answer = await connection.request('AddPartitionsToTxn', 2, body)
-  answer.int32()
-  const [ofTopic] = answer.array((reader) => {
+  const response = await connection.request('AddPartitionsToTxn', 2, body)
+  response.int32()
+  const [ofTopic] = response.array((reader) => {
     reader.string()
     return reader.array((inner) => {
       inner.int32()
@@ -55,7 +55,7 @@ async function ask(connection: WireConnection, body: Buffer): Promise<number> {
     })
   })
   const code = ofTopic?.[0]
-  if (code === undefined) throw new Error('AddPartitionsToTxn was answered without a code')
+  if (code === undefined) throw new Error('AddPartitionsToTxn got its response without a code')
   return code
 }
 
@@ -63,13 +63,13 @@ async function findCoordinator(role: string, bootstrap: readonly string[]): Prom
   const transaction = 1
   const body = new WireWriter().string(role).int8(transaction).toBuffer()
   return await onConnection(bootstrap[0] ?? '', async (connection) => {
-    const answer = await connection.request('FindCoordinator', 2, body)
-    answer.int32()
-    const code = answer.int16()
-    answer.string()
-    answer.int32()
+    const response = await connection.request('FindCoordinator', 2, body)
+    response.int32()
+    const code = response.int16()
+    response.string()
+    response.int32()
     if (code !== 0) throw new Error(`No coordinator of '${role}' was found: Kafka's code ${code}, ${nameOf(code)}`)
-    return `${answer.string()}:${answer.int32()}`
+    return `${response.string()}:${response.int32()}`
   })
 }
 

@@ -136,10 +136,10 @@ async function pausedAndWoken(stage: Stage, leader: Term): Promise<Term> {
 async function refusedByBroker(stage: Stage, { member, token, term }: Term): Promise<void> {
   const { role, commandsTopic, bootstrap, tell, detail } = stage
   tell(`   To test Kafka too, the demo asks it directly to begin a write as ${member.name} in term ${term}.`)
-  const answer = await addPartitionUnder(token, role, commandsTopic, bootstrap)
-  const answered = `AddPartitionsToTxn with token ${token}: the broker answers ${answer.code} ${answer.name}`
+  const response = await addPartitionUnder(token, role, commandsTopic, bootstrap)
+  const answered = `AddPartitionsToTxn with token ${token}: the broker answers ${response.code} ${response.name}`
   const fenced = ['PRODUCER_FENCED', 'INVALID_PRODUCER_EPOCH', 'INVALID_PRODUCER_ID_MAPPING']
-  if (!fenced.includes(answer.name)) throw new Error(`The broker did not refuse the former leader. ${answered}`)
+  if (!fenced.includes(response.name)) throw new Error(`The broker did not refuse the former leader. ${answered}`)
   tell('   Kafka itself refuses the former leader, so safety depends on no clock.')
   detail(answered)
 }

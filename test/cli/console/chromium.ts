@@ -31,7 +31,7 @@ export interface View {
   readonly isPhone?: boolean
 }
 
-const answerMs = 30_000
+const responseMs = 30_000
 
 export class Chromium {
   readonly #child: ChildProcess
@@ -76,12 +76,12 @@ export class Chromium {
     return page
   }
 
-  /** The answer to a command. */
+  /** The response to a command. */
   async send(method: string, params: object = {}, sessionId?: string): Promise<Message> {
     this.#lastId += 1
     const id = this.#lastId
-    const answer = await new Promise<Message>((resolve, reject) => {
-      const late = setTimeout(() => reject(new Error(`${method} was not answered`)), answerMs)
+    const response = await new Promise<Message>((resolve, reject) => {
+      const late = setTimeout(() => reject(new Error(`${method} got no response`)), responseMs)
       this.#answers.set(id, (message) => {
         clearTimeout(late)
         resolve(message)
@@ -90,8 +90,8 @@ export class Chromium {
         `${JSON.stringify({ id, method, params, ...(sessionId === undefined ? {} : { sessionId }) })}\0`,
       )
     })
-    if (answer.error !== undefined) throw new Error(`${method}: ${JSON.stringify(answer.error)}`)
-    return answer.result as Message
+    if (response.error !== undefined) throw new Error(`${method}: ${JSON.stringify(response.error)}`)
+    return response.result as Message
   }
 
   /** Calls `listener` with every event until the returned function is called. */

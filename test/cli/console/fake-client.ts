@@ -173,7 +173,7 @@ export class FakeClient implements ConsoleClient {
   }
 }
 
-/** The error of a client whose cluster does not answer. */
+/** The error of a client whose cluster does not respond. */
 export const away: Error = coordinationError('TRANSPORT', 'roles() was not answered within 10000 ms', {
   retriable: true,
 })

@@ -1,4 +1,4 @@
-/** The console over HTTP with a stand-in for its client: answers, access and the event stream. */
+/** The console over HTTP with a stand-in for its client: responses, access and the event stream. */
 
 import { once } from 'node:events'
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
@@ -143,7 +143,7 @@ function find(data: StreamEvent['data'], role: string): Readonly<Record<string, 
   return roles.find((one) => one.role === role)
 }
 
-describe('the console answers', () => {
+describe('the console responds', () => {
   test('the roles as JSON, the schema version first and 64-bit numbers as text', async () => {
     const { url, client } = await start()
     client.setUntold('orders', { term: 2 ** 53, token: '9007199254740993:7' })
@@ -378,13 +378,13 @@ describe('the console keeps safe', () => {
     await Promise.all(sockets.map((socket) => once(socket, 'connect')))
     await expect(ask(url, '/healthz')).rejects.toMatchObject({ code: 'ECONNRESET' })
     sockets[0]?.destroy()
-    const status = (): Promise<unknown> => ask(url, '/healthz').then((answer) => answer.status, String)
+    const status = (): Promise<unknown> => ask(url, '/healthz').then((response) => response.status, String)
     await expect.poll(status, { timeout: 120_000 }).toBe(200)
   })
 
-  test('every answer with a policy that lets no stranger in', async () => {
+  test('every response with a policy that lets no stranger in', async () => {
     const { url } = await start()
-    const answers = await Promise.all([
+    const responses = await Promise.all([
       ask(url, '/'),
       ask(url, '/main.js'),
       ask(url, '/api/roles'),
@@ -392,7 +392,7 @@ describe('the console keeps safe', () => {
       ask(url, '/', { method: 'POST' }),
       ask(url, '/', { host: 'evil.example' }),
     ])
-    for (const { headers } of answers) {
+    for (const { headers } of responses) {
       expect(headers['content-security-policy']).toContain("default-src 'self';")
       expect(headers['content-security-policy']).toContain("frame-ancestors 'none'")
       expect(headers['content-security-policy']).not.toContain('unsafe')
@@ -400,7 +400,7 @@ describe('the console keeps safe', () => {
       expect(headers['cache-control']).toBe('no-store')
       expect(headers['access-control-allow-origin']).toBeUndefined()
     }
-    expect(answers.map(({ status }) => status)).toEqual([200, 200, 200, 404, 405, 421])
+    expect(responses.map(({ status }) => status)).toEqual([200, 200, 200, 404, 405, 421])
   })
 
   test('only by reading', async () => {
@@ -462,8 +462,8 @@ describe('the console keeps safe', () => {
     const socket = connect(Number(new URL(url).port), '127.0.0.1')
     undo.push(async () => socket.destroy())
     socket.write('GET /healthz HTTP/1.0\r\n\r\n')
-    const [answer]: Buffer[] = await once(socket, 'data')
-    expect(String(answer)).toMatch(/^HTTP\/1\.1 200 /)
+    const [response]: Buffer[] = await once(socket, 'data')
+    expect(String(response)).toMatch(/^HTTP\/1\.1 200 /)
   })
 })
 
@@ -530,7 +530,7 @@ describe('a stream', () => {
     await events.ended
   })
 
-  test('does not call the cluster reachable by an answer that is old', async () => {
+  test('does not call the cluster reachable by a response that is old', async () => {
     const runtime = new ManualClock()
     const { url, client } = await start({ runtime })
     await json(url, '/api/roles')
@@ -547,7 +547,7 @@ describe('a stream', () => {
     expect((await events.named('cluster')).data).toMatchObject({ state: 'away' })
   })
 
-  test('says that the cluster is away and back, and that an answer is overdue', async () => {
+  test('says that the cluster is away and back, and that a response is overdue', async () => {
     const runtime = new ManualClock()
     const { url, client } = await start({ runtime })
     const events = await Events.open(url)

@@ -153,7 +153,7 @@ describe('each message has its effect once', () => {
     'TxnOffsetCommit',
     'EndTxn',
   ] as const
-  test.each(apis)('when answers to %s are lost', async (api) => {
+  test.each(apis)('when responses to %s are lost', async (api) => {
     createTopics(1)
     lead('a', 1, copy)
     await clock.advance(500)

@@ -57,7 +57,7 @@ async function stage() {
         await delay(25)
       })
     },
-    /** A caller with one call at a time, which goes to the member that has answered last. */
+    /** A caller with one call at a time, which goes to the member that has responded last. */
     call(first: PodProcess, entity: string, job: Job, everyMs: number): void {
       let pod = first
       repeat(async () => {

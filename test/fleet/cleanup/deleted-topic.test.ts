@@ -23,9 +23,9 @@ async function heldMember(): Promise<{ old: Pod; hold(...apis: string[]): void; 
   const kafka = interposed(cluster, async ({ request }, pass) => {
     const whileHeld = () => held.includes(request.api) && new Promise<void>((go) => waiting.push(go))
     await whileHeld()
-    const answer = await pass()
+    const response = await pass()
     await whileHeld()
-    return answer
+    return response
   })
   return {
     old: await joined('old', { client: { kafka } }),
@@ -45,7 +45,7 @@ describe.each([
 ])('after %s was deleted', (_, topics) => {
   test.each([
     ['runs', []],
-    ['gets no answer to Fetch', ['Fetch']],
+    ['gets no response to Fetch', ['Fetch']],
     ['has a commit on its way', ['EndTxn', 'Fetch', 'Metadata']],
   ])('no answered update is lost while the old member %s', async (_what, apis) => {
     const { old, hold, release } = await heldMember()

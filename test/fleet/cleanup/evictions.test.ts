@@ -12,7 +12,7 @@ const evictions = (): number => removedRows().filter((kind) => kind === 'member'
 const isOf = (member: string) => (arrived: { readonly request: object }) =>
   Object(arrived.request).transactionalId === `tenants/${member}`
 
-/** The member's coordinator answers with errors. */
+/** The member's coordinator responds with errors. */
 function refuse(member: string): Rule {
   const match = { when: isOf(member), times: Number.POSITIVE_INFINITY }
   return cluster.rule(match, { do: 'answer', errorCode: code.coordinatorLoadInProgress })

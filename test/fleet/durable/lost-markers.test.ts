@@ -34,7 +34,7 @@ async function expectAfterCleaning(last: Pod, balance: number): Promise<void> {
 test('a commit that took older records along counts for them, as it does for the cleaner', async () => {
   const a = await withLostCommit()
   await clock.settle(a.client.close())
-  // Without this answer a member commits as release 0.3.0 does.
+  // Without this response a member commits as release 0.3.0 does.
   cluster.rule({ api: 'DescribeProducers', times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode: 29 })
   const again = await joined('a')
   await pay(again, neighbour)
@@ -69,7 +69,7 @@ test.each([1, 2])('an update that failed is not committed by the next one, with 
   await expectAfterCleaning(a, 99)
 })
 
-test("a later term's abort does not pass for the outcome of an unanswered commit", async () => {
+test("a later term's abort does not pass for the outcome of a commit without a response", async () => {
   const a = await joined('a')
   await pay(a, 'acme')
   const acme = await wallet(a)

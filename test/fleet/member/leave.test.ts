@@ -29,7 +29,7 @@ test.each(['cut', 'silence'] as const)(
   },
 )
 
-test('ends a join that no broker answers', async () => {
+test('ends a join that no broker responds to', async () => {
   const link = cluster.link()
   const { fleet } = await join('one', {}, link)
   await clock.settle(fleet.leave())
@@ -52,7 +52,7 @@ test('leaves no member behind, at whatever moment of a join it comes', async () 
   expect(two.starts).toHaveLength(14)
 })
 
-test("removes the member's row in the next term if that commit is not answered", async () => {
+test("removes the member's row in the next term if that commit gets no response", async () => {
   const one = await join('one', { finish: () => pause(100) })
   await use(one, 1)
   const two = await join('two')

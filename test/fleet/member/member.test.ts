@@ -93,11 +93,11 @@ describe('a session', () => {
   })
 })
 
-describe('a write whose commit nobody answers', () => {
+describe('a write whose commit gets no response', () => {
   const stamp = { name: acme, term: 7n }
   const record = (value: string) => [{ topic: 'orders', messages: [{ value }] }]
   const written = () => cluster.committed('orders').map(({ value }) => String(value))
-  /** The first EndTxn meets the fault, and the repeated one an answer that tells nothing. */
+  /** The first EndTxn meets the fault, and the repeated one a response that tells nothing. */
   const leaveInDoubt = (fault: 'drop' | 'dropAnswer') => {
     cluster.rule({ api: 'EndTxn' }, { do: fault })
     cluster.rule({ api: 'EndTxn' }, { do: 'answer', errorCode: 90 })

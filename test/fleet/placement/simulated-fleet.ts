@@ -31,7 +31,7 @@ export interface Pod extends MoveSource {
   measuredHeat: number
   saturation: Saturation
   plan: MovePlan
-  /** The answer of `entities`, until a tenant changes. */
+  /** The result of `entities`, until a tenant changes. */
   loads?: readonly EntityLoad[] | undefined
 }
 

@@ -1,4 +1,4 @@
-/** An owner whose event loop blocks after its first answer, for longer than its server keeps idle connections. */
+/** An owner whose event loop blocks after its first response, for longer than its server keeps idle connections. */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'

@@ -1,4 +1,4 @@
-/** A member behind a plain `node:http` server. It answers `/ENTITY` with its name; before that a POST writes its body to the fleet's namesake topic, and a PATCH renews the lease. A WebSocket gets its name too. */
+/** A member behind a plain `node:http` server. It responds to `/ENTITY` with its name; before that a POST writes its body to the fleet's namesake topic, and a PATCH renews the lease. A WebSocket gets its name too. */
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createServer } from 'node:http'

@@ -1,4 +1,4 @@
-/** Members of a fleet that do nothing, each with a client of its own. It answers commands on its standard input. */
+/** Members of a fleet that do nothing, each with a client of its own. It responds to commands on its standard input. */
 import { createInterface } from 'node:readline'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
@@ -12,7 +12,7 @@ export interface IdleSetup {
   readonly leaseMs: number
 }
 
-/** Each is answered with the wall time and the CPU time that it took. `rest` waits for `ms`. */
+/** Each result has the wall time and the CPU time that it took. `rest` waits for `ms`. */
 export type IdleCommand =
   | { readonly do: 'join'; readonly members: readonly string[] }
   | { readonly do: 'describe'; readonly role: string }

@@ -1,4 +1,4 @@
-/** An owner behind TLS, which answers with the TLS name and `Host` that it got, and a gateway that tries `fetch`. */
+/** An owner behind TLS, which responds with the TLS name and `Host` that it got, and a gateway that tries `fetch`. */
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import https from 'node:https'

@@ -1,5 +1,5 @@
 /**
- * A member whose entities use real CPU time. `POST /ENTITY` with a `Job` as its body answers with the owner's name. The
+ * A member whose entities use real CPU time. `POST /ENTITY` with a `Job` as its body responds with the owner's name. The
  * entity `ticking` works on an interval that its `start` sets.
  */
 import { once } from 'node:events'

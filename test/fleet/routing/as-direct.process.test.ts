@@ -43,7 +43,7 @@ const plans: fc.Arbitrary<Plan> = fc
   .map((plan) => ({
     ...plan,
     headers: [['Content-Type', 'text/plain'] as const, ...plan.headers],
-    // An answer without a body can be neither held nor cut off.
+    // A response without a body can be neither held nor cut off.
     status: plan.mode === 'hold' || plan.mode === 'cut' ? 200 : plan.status,
   }))
 
@@ -113,7 +113,7 @@ test.each(setups)('a forwarded request is as a direct one on $name (OpenTelemetr
   const numRuns = rounds(80, 2_000)
   const property = fc.asyncProperty(calls, async (call) => {
     let direct = await send(String(owner), call, visits)
-    // A caller that still writes when the owner closes can lose the early answer. Through a pod it must not.
+    // A caller that still writes when the owner closes can lose the early response. Through a pod it must not.
     for (let left = 50; direct[0] === undefined && left > 0; left--) direct = await send(String(owner), call, visits)
     expect(direct[0]).toBeDefined()
     const forwarded = await send(String(other), call, visits)

@@ -20,7 +20,7 @@ function start(program: string, options: ChildOptions = {}): Child {
   return child
 }
 
-async function expectEarlyAnswers(url: string): Promise<void> {
+async function expectEarlyResponses(url: string): Promise<void> {
   const body = 'x'.repeat(8_000_000)
   const options = { method: 'POST', headers: { 'content-type': 'text/plain' } }
   for (let round = 0; round < 10; round++) {
@@ -32,7 +32,7 @@ async function expectEarlyAnswers(url: string): Promise<void> {
 
 test('8 MB to a Fastify with its default limit get its 413', async () => {
   const { other } = await start('framework-pods', { arguments: ['fastify'] }).next('listening')
-  await expectEarlyAnswers(String(other))
+  await expectEarlyResponses(String(other))
 })
 
 test('a request that arrives on an idle connection while the owner blocks is served', async () => {
@@ -66,7 +66,7 @@ describeUnless(spawnSync('openssl', ['version']).status === 0 ? undefined : 'no 
   ])("at %s is checked against the address, not the caller's Host", async (host, altName, servername, isTraced) => {
     const { url, fetched } = await podsAt(host, altName, { isTraced })
     expect([fetched, (await call(url, { headers })).body]).toEqual([200, `${servername} api.example.com`])
-    await expectEarlyAnswers(url)
+    await expectEarlyResponses(url)
   })
 
   test.each([

@@ -14,7 +14,7 @@ const stage = async () => ({ ...(await ownerAndOther()), fleet: (await gateway('
 const notSent = { code: 'TRANSPORT', retriable: true }
 const unknown = { code: 'TRANSPORT', retriable: false, message: expect.stringContaining('outcome is unknown') }
 
-test('goes straight to the owner with all headers, and streams the answer until the signal aborts', async () => {
+test('goes straight to the owner with all headers, and streams the response until the signal aborts', async () => {
   const { owner, other, fleet } = await stage()
   const headers = { 'idempotency-key': 'k1', cookie: 'a=1', accept: 'text/event-stream' }
   const stop = new AbortController()
@@ -41,14 +41,14 @@ test('does not repeat a request that broke off', async () => {
 })
 
 test.each([{ method: 'POST', body: 'x' }, { method: 'POST' }, { method: 'GET' }])(
-  'sends %j once if the answer is 421',
+  'sends %j once if the response is 421',
   async (init) => {
     const { owner, fleet } = await stage()
     owner.serve = (_, response) => response.writeHead(421, { 'set-cookie': ['a=1', 'b=2'] }).end('not here')
-    const answer = await driven(fleet.fetch('acme', '/acme', init))
-    expect(answer).toMatchObject({ status: 421, statusText: 'Misdirected Request', url: `${owner.address}/acme` })
-    expect([answer.clone().status, answer.headers.getSetCookie()]).toEqual([421, ['a=1', 'b=2']])
-    expect([await answer.text(), owner.seen.length]).toEqual(['not here', 1])
+    const response = await driven(fleet.fetch('acme', '/acme', init))
+    expect(response).toMatchObject({ status: 421, statusText: 'Misdirected Request', url: `${owner.address}/acme` })
+    expect([response.clone().status, response.headers.getSetCookie()]).toEqual([421, ['a=1', 'b=2']])
+    expect([await response.text(), owner.seen.length]).toEqual(['not here', 1])
   },
 )
 
@@ -174,11 +174,11 @@ test('gives up a frozen owner with its lease, and sends it nothing more', async 
   expect(owner.seen).toHaveLength(1)
 })
 
-test('cuts off the answer of an owner that freezes in the middle of it', async () => {
+test('cuts off the response of an owner that freezes in the middle of it', async () => {
   const { owner, fleet } = await stage()
   owner.serve = (_, response) => response.write('half')
-  const answer = await driven(fleet.fetch('acme', '/acme'))
-  const body = answer.text().catch((error: unknown) => error)
+  const response = await driven(fleet.fetch('acme', '/acme'))
+  const body = response.text().catch((error: unknown) => error)
   // The gateway sees a renewal, so the lease ends for it when it does for the members.
   await clock.advance(leaseMs)
   owner.link.cut()
@@ -187,7 +187,7 @@ test('cuts off the answer of an owner that freezes in the middle of it', async (
 })
 
 test.each(['GET', 'HEAD'])(
-  "lets go of the caller's signal when the answer to a %s is dropped unread",
+  "lets go of the caller's signal when the response to a %s is dropped unread",
   async (method) => {
     const { fleet } = await stage()
     const { signal } = new AbortController()

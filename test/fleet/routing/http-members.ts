@@ -24,7 +24,7 @@ export interface Pod {
   /** Every request that reached the server. */
   readonly seen: IncomingMessage[]
   readonly warnings: readonly string[]
-  /** Serves the requests that `forward` lets in. By default it answers with the pod's name, the entity's, and the body. */
+  /** Serves the requests that `forward` lets in. By default it responds with the pod's name, the entity's, and the body. */
   serve: (request: IncomingMessage, response: ServerResponse) => unknown
 }
 
@@ -101,8 +101,13 @@ export interface Answer extends Pick<IncomingMessage, 'headers' | 'trailers'> {
 
 /** One request on a connection of its own. Unlike `fetch` it sends any header. */
 export async function call(url: string, options: RequestOptions = {}, body?: string): Promise<Answer> {
-  const [answer] = await once(request(url, { agent: false, ...options }).end(body), 'response')
-  return { body: await text(answer), status: answer.statusCode, headers: answer.headers, trailers: answer.trailers }
+  const [response] = await once(request(url, { agent: false, ...options }).end(body), 'response')
+  return {
+    body: await text(response),
+    status: response.statusCode,
+    headers: response.headers,
+    trailers: response.trailers,
+  }
 }
 
 /** Makes the pod leave its next request to the test. */

@@ -100,6 +100,6 @@ test('forwards through an interceptor that connects only once it has the request
   const intercept = (options: unknown) => new http.ClientRequest({ ...(options as RequestOptions), agent })
   const spy = vi.spyOn(http, 'request').mockImplementation(intercept)
   onTestFinished(() => spy.mockRestore())
-  const answer = await driven(fetch(`${other.address}/acme`, { method: 'POST', body: 'x' }))
-  expect([await answer.text(), spy.mock.calls.length]).toEqual(['owner:acme:x', 1])
+  const response = await driven(fetch(`${other.address}/acme`, { method: 'POST', body: 'x' }))
+  expect([await response.text(), spy.mock.calls.length]).toEqual(['owner:acme:x', 1])
 })

@@ -59,8 +59,8 @@ async function post(address: string, { type, body, headers, trailers = {} }: Pos
     headers: { ...(type && { 'content-type': type }), ...headers },
   })
   outgoing.addTrailers(trailers)
-  const [answer] = await driven(once(outgoing.end(body), 'response'))
-  return `${answer.statusCode} ${await text(answer)}`
+  const [response] = await driven(once(outgoing.end(body), 'response'))
+  return `${response.statusCode} ${await text(response)}`
 }
 
 async function expectAsDirect(pod: (memberId: string) => Promise<string>, sent: Post): Promise<string> {
@@ -134,12 +134,12 @@ test.each<[RegExp, RequestHandler, Post]>([
   [/may be the JSON text/, anyText, { type: json, body: order, headers: chunked }],
   [/still reading/, stillReading, { type: json, body: order }],
 ])('a body that cannot be rebuilt is refused by a single process too: %s', async (why, parser, sent) => {
-  const answer = await post(await expressPod('owner', parser), sent)
-  expect(answer).toMatch(why)
-  expect(answer).toMatch(/^500 .*before any body parser, or give it the option body/)
+  const response = await post(await expressPod('owner', parser), sent)
+  expect(response).toMatch(why)
+  expect(response).toMatch(/^500 .*before any body parser, or give it the option body/)
 })
 
-test('an owner that answers early still gets all of a large `body`', async () => {
+test('an owner that responds early still gets all of a large `body`', async () => {
   const { owner, other } = await ownerAndOther()
   const body = Buffer.alloc(32 << 20)
   const server = createServer((incoming, response) => void other.fleet.forward('acme', incoming, response, { body }))

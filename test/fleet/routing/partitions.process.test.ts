@@ -36,7 +36,7 @@ const ways = {
     (await (await fleet.fetch(entity, `/${entity}`)).text()).split(':')[0],
   async forwardUpgrade({ address }: Pod, entity: string) {
     const asked = request(`${address}/${entity}`, { agent: false, headers: { connection: 'Upgrade', upgrade: 'raw' } })
-    const refused = once(asked, 'response').then(([answer]) => text(answer))
+    const refused = once(asked, 'response').then(([response]) => text(response))
     const taken = once(asked.end(), 'upgrade').then(async ([, socket, head]) => `${head}${await text(socket)}`)
     return await Promise.race([taken, refused])
   },

@@ -7,8 +7,8 @@ import { buffer } from 'node:stream/consumers'
 export type Lines = readonly (readonly [string, string])[]
 
 /**
- * `whole` and `stream` read the body and then answer. `refuse` never reads it, and `accept` reads it after the answer.
- * `hold` sends the head and waits for the caller to go. `cut` breaks its answer off.
+ * `whole` and `stream` read the body and then respond. `refuse` never reads it, and `accept` reads it after the response.
+ * `hold` sends the head and waits for the caller to go. `cut` breaks its response off.
  */
 export const modes = ['whole', 'stream', 'refuse', 'accept', 'hold', 'cut'] as const
 
@@ -48,7 +48,7 @@ export function byName(raw: readonly string[]): Record<string, string[]> {
   return lines
 }
 
-/** Answers, and resolves with what the handler saw. `parsed` is the framework's view; `send` is its way to answer. */
+/** Responds, and resolves with what the handler saw. `parsed` is the framework's view; `send` is its way to respond. */
 export async function follow(
   request: IncomingMessage,
   response: ServerResponse,

@@ -19,7 +19,7 @@ describe.each(kinds())('on $name', ({ kind }) => {
       return started
     }
 
-    test('answer each request while one leaves and still gets its part, and the log has exactly what was confirmed', async () => {
+    test('respond to each request while one leaves and still gets its part, and the log has exactly what was confirmed', async () => {
       const name = freshName('pods')
       await makeTopics(cluster().bootstrap, [{ topic: name, numPartitions: 1 }])
       const leaver = await pod(name, 'leaver')

@@ -23,7 +23,7 @@ export async function startPod(task: PodTask): Promise<PodProcess> {
   return { memberId: task.memberId, address: String((await child.next('listening')).address), child }
 }
 
-/** The body of a good answer is the owner's name. */
+/** The body of a good response is the owner's name. */
 export function ask(
   address: string,
   entity: string,
@@ -31,16 +31,16 @@ export function ask(
   body?: string,
 ): Promise<{ readonly status: number | undefined; readonly body: string }> {
   return new Promise((resolve, reject) => {
-    const outgoing = request(`${address}/${encodeURIComponent(entity)}`, { method }, (answer) => {
+    const outgoing = request(`${address}/${encodeURIComponent(entity)}`, { method }, (response) => {
       const chunks: Buffer[] = []
-      answer.on('data', (chunk) => chunks.push(chunk)).on('error', reject)
-      answer.on('end', () => resolve({ status: answer.statusCode, body: chunks.join('') }))
+      response.on('data', (chunk) => chunks.push(chunk)).on('error', reject)
+      response.on('end', () => resolve({ status: response.statusCode, body: chunks.join('') }))
     })
     outgoing.on('error', reject).end(body)
   })
 }
 
-/** Asks four times a second until the owner answers, for two minutes at most. */
+/** Asks four times a second until the owner responds, for two minutes at most. */
 export async function ownerOf(address: string, entity: string): Promise<string> {
   for (let attempt = 0; ; attempt++) {
     const { status, body } = await ask(address, entity)

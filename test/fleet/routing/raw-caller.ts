@@ -1,4 +1,4 @@
-/** Sends a request byte for byte as it was generated. Node's client only parses the answer. */
+/** Sends a request byte for byte as it was generated. Node's client only parses the response. */
 import { type IncomingMessage, request } from 'node:http'
 import { connect } from 'node:net'
 import { Duplex } from 'node:stream'
@@ -46,14 +46,14 @@ function bytesOf({ method, path, headers, body, plan }: Call): { head: Buffer; r
     lines.push(trailers === undefined ? ['Content-Length', String(rest.length)] : ['Transfer-Encoding', 'chunked'])
     if (trailers?.length) lines.push(['Trailer', trailers.map(([name]) => name).join(', ')])
     if (trailers) rest = `${rest && `${rest.length.toString(16)}\r\n${rest}\r\n`}0\r\n${textOf(trailers)}`
-    // The caller of a held answer goes in the middle of its body.
+    // The caller of a held response goes in the middle of its body.
     if (plan.mode === 'hold') rest = rest.slice(0, -3)
   }
   const head = `${method} ${path} HTTP/1.1\r\n${textOf(lines)}`
   return { head: Buffer.from(head, 'latin1'), rest: Buffer.from(rest, 'latin1') }
 }
 
-/** Resolves with undefined if the connection broke before an answer. `then` runs before the connection is closed. */
+/** Resolves with undefined if the connection broke before a response. `then` runs before the connection is closed. */
 export async function send<T>(address: string, call: Call, then: () => Promise<T>): Promise<[Heard | undefined, T]> {
   const { hostname, port } = new URL(address)
   const { head, rest } = bytesOf(call)
@@ -63,24 +63,24 @@ export async function send<T>(address: string, call: Call, then: () => Promise<T
   socket.on('error', () => undefined).write(head)
   if (!call.body?.waitsForContinue) socket.write(rest)
   let continues = 0
-  const answer = await new Promise<IncomingMessage | undefined>((resolve) => {
+  const response = await new Promise<IncomingMessage | undefined>((resolve) => {
     request({ method: call.method, createConnection: () => parser }, resolve)
       .on('continue', () => continues++ === 0 && socket.write(rest))
       .on('error', () => resolve(undefined))
       .end()
   })
-  const isHeld = call.plan.mode === 'hold' && answer?.statusCode === call.plan.status
+  const isHeld = call.plan.mode === 'hold' && response?.statusCode === call.plan.status
   if (isHeld) socket.destroy()
-  const heard = answer && {
-    status: answer.statusCode,
-    reason: answer.statusMessage,
+  const heard = response && {
+    status: response.statusCode,
+    reason: response.statusMessage,
     continues,
-    lines: byName(answer.rawHeaders),
-    body: await buffer(answer).then(
-      (body) => digest(unpacked(body, answer)),
+    lines: byName(response.rawHeaders),
+    body: await buffer(response).then(
+      (body) => digest(unpacked(body, response)),
       () => 'cut off',
     ),
-    trailers: byName(answer.rawTrailers),
+    trailers: byName(response.rawTrailers),
   }
   const result = await then()
   socket.destroy()

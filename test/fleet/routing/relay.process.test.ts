@@ -1,4 +1,4 @@
-/** What a forwarded request and its answer keep, and how they end when either side breaks off. */
+/** What a forwarded request and its response keep, and how they end when either side breaks off. */
 import { once } from 'node:events'
 import { createServer, request } from 'node:http'
 import { connect } from 'node:net'
@@ -50,13 +50,13 @@ test.each([{ 'content-length': '2' }, { 'transfer-encoding': 'chunked' }])(
     const lines = Object.entries({ ...framing, ...kept }).map(([name, value]) => `${name}: ${value}\r\n`)
     const rest = `${lines.join('')}connection: close\r\n\r\n${'content-length' in framing ? 'ok' : '0\r\n\r\n'}`
     owner.serve = ({ socket }) => socket.end(`HTTP/1.1 200 OK\r\n${rest}`, 'latin1')
-    const answer = await driven(text(sendRaw(other.address, `PUT /acme HTTP/1.1\r\nhost: a\r\n${rest}`)))
+    const response = await driven(text(sendRaw(other.address, `PUT /acme HTTP/1.1\r\nhost: a\r\n${rest}`)))
     expect(owner.seen[0]?.headers).toMatchObject(kept)
-    expect(answer.match(/März 角色/g)).toHaveLength(2)
+    expect(response.match(/März 角色/g)).toHaveLength(2)
   },
 )
 
-test('an answer may have more headers than Node accepts by default', async () => {
+test('a response may have more headers than Node accepts by default', async () => {
   const { owner, other } = await ownerAndOther()
   owner.serve = (_, response) => response.setHeader('set-cookie', Array(5).fill(`a=${'x'.repeat(4_000)}`)).end()
   const { headers } = await driven(call(`${other.address}/acme`, { maxHeaderSize: 32_000 }))
@@ -101,17 +101,17 @@ test('each chunk passes when it is sent, both ways, and the owner hears when the
   await once(response, 'close')
 })
 
-test('an answer that comes before the end of the body reaches the caller', async () => {
+test('a response that comes before the end of the body reaches the caller', async () => {
   const { owner, other } = await ownerAndOther()
   owner.serve = (_, response) => response.writeHead(413).end('too large')
   const outgoing = request(`${other.address}/acme`, { method: 'POST' })
   outgoing.write('first')
-  const [answer] = await driven(once(outgoing, 'response'))
-  expect([answer.statusCode, await text(answer)]).toEqual([413, 'too large'])
+  const [response] = await driven(once(outgoing, 'response'))
+  expect([response.statusCode, await text(response)]).toEqual([413, 'too large'])
   await once(outgoing.end(Buffer.alloc(8_000_000)), 'finish')
 })
 
-test('an owner that has answered still gets the rest of the body, or hears that the caller has gone', async () => {
+test('an owner that has responded still gets the rest of the body, or hears that the caller has gone', async () => {
   const { owner, other } = await ownerAndOther()
   for (const goes of [false, true]) {
     const outgoing = request(`${other.address}/acme`, { method: 'POST' })
@@ -131,7 +131,7 @@ test('an owner that has answered still gets the rest of the body, or hears that 
   }
 })
 
-test('an answer to HEAD without a length leaves the connection to the owner open', async () => {
+test('a response to HEAD without a length leaves the connection to the owner open', async () => {
   const { owner, other } = await ownerAndOther()
   for (const method of ['HEAD', 'GET']) await driven(call(`${other.address}/acme`, { method }))
   expect(owner.seen[1]?.socket).toBe(owner.seen[0]?.socket)
@@ -144,14 +144,14 @@ test("credentials for a proxy end at the pod, and the pod adds itself to the cal
   expect(owner.seen[0]?.headers).not.toHaveProperty('proxy-authorization')
 })
 
-test.each(['HEAD /acme HTTP/1.1', 'GET /acme HTTP/1.0'])('%s gets an answer that announces trailers', async (line) => {
+test.each(['HEAD /acme HTTP/1.1', 'GET /acme HTTP/1.0'])('%s gets a response that announces trailers', async (line) => {
   const { owner, other } = await ownerAndOther()
   owner.serve = (_, response) => response.writeHead(200, { trailer: 'sum', 'transfer-encoding': 'chunked' }).end()
   const caller = sendRaw(other.address, `${line}\r\nhost: a\r\nconnection: close\r\n\r\n`)
   expect(await driven(text(caller))).toMatch(/^HTTP\/1.1 200 /)
 })
 
-test.each(['GET', 'POST'])('a %s that the owner broke off is answered with 502, and not sent again', async (method) => {
+test.each(['GET', 'POST'])('a %s that the owner broke off gets 502, and not sent again', async (method) => {
   const { owner, other } = await ownerAndOther()
   await driven(call(`${other.address}/acme`))
   owner.serve = (_, response) => response.destroy()
@@ -159,7 +159,7 @@ test.each(['GET', 'POST'])('a %s that the owner broke off is answered with 502, 
   expect(owner.seen).toHaveLength(2)
 })
 
-test('an answer that breaks off does not look whole', async () => {
+test('a response that breaks off does not look whole', async () => {
   const { owner, other } = await ownerAndOther()
   owner.serve = (_, response) => response.write('half', () => response.destroy())
   await expect(driven(call(`${other.address}/acme`))).rejects.toMatchObject({ code: 'ECONNRESET' })
@@ -174,7 +174,7 @@ test('a time-out of the forwarding server ends the request at the owner', async 
   expect((await answer).status).toBe(504)
 })
 
-test('connecting has a time limit, and a slow answer has none', async () => {
+test('connecting has a time limit, and a slow response has none', async () => {
   const mute = createServer().removeAllListeners('connection')
   const sockets = once(mute, 'connection')
   const { owner, other } = await ownerAndOther()

@@ -23,10 +23,10 @@ const ask = (pod: Pod, entity = 'acme', headers = {}): Promise<Answer> =>
   call(`${pod.address}/${encodeURIComponent(entity)}`, { method: 'POST', headers }, 'hello')
 const unserved = (why: string) => ({ status: 503, headers: { 'retry-after': '1' }, body: expect.stringContaining(why) })
 
-/** Who answers for each tenant when this pod is asked. */
+/** Who responds for each tenant when this pod is asked. */
 async function ownersVia(pod: Pod, headers = {}): Promise<readonly string[]> {
-  const answers = await driven(Promise.all(tenants.map((tenant) => ask(pod, tenant, headers))))
-  return answers.map(({ body }, index) => body.replace(`:${tenants[index]}:hello`, ''))
+  const responses = await driven(Promise.all(tenants.map((tenant) => ask(pod, tenant, headers))))
+  return responses.map(({ body }, index) => body.replace(`:${tenants[index]}:hello`, ''))
 }
 
 test('any process brings a request to the one owner in one hop at most', async () => {
@@ -44,8 +44,8 @@ test.each(['load', 'count', 'here'] as const)(
     let starts = 0
     const pods = []
     for (const name of 'abcdef') pods.push(await member(name, { placement, start: () => void starts++ }))
-    const answers = await driven(Promise.all(pods.map((pod) => ask(pod))))
-    expect([...new Set(answers.map(({ body }) => body))]).toEqual([expect.stringMatching(/^.:acme:hello$/)])
+    const responses = await driven(Promise.all(pods.map((pod) => ask(pod))))
+    expect([...new Set(responses.map(({ body }) => body))]).toEqual([expect.stringMatching(/^.:acme:hello$/)])
     expect(starts).toBe(1)
   },
 )
@@ -92,10 +92,10 @@ test('a gateway that loses Kafka goes on routing, and one that never reached it 
   for (const { link } of [early, late]) link.cut()
   await clock.advance(leaseMs + 1_000)
   expect((await driven(ask(early))).body).toBe('owner:acme:hello')
-  const answer = ask(late)
+  const response = ask(late)
   await once(late.server, 'request')
   await clock.advance(leaseMs)
-  expect(await answer).toMatchObject(unserved('not been read'))
+  expect(await response).toMatchObject(unserved('not been read'))
 })
 
 test('a member that lags reads as far as the sender before it judges', async () => {
@@ -125,7 +125,7 @@ describe('a member that leaves', () => {
     expect((await driven(ask(owner))).body).toBe('other:acme:hello')
   })
 
-  test('answers 503 once its client is closed', async () => {
+  test('responds with 503 once its client is closed', async () => {
     const { owner } = await ownerAndOther()
     await clock.settle(owner.client.close())
     expect(await driven(ask(owner))).toMatchObject(unserved('stopping'))
@@ -166,16 +166,16 @@ test('a request at a frozen owner ends with its lease, and the next one is serve
 test.each([false, true])('a route in a circle ends after five hops (redirect: %s)', async (redirect) => {
   const gate = await gateway('gate', { redirect })
   await member('twin', { address: gate.address })
-  const answer = await driven(fetch(`${gate.address}/acme?page=1`))
-  expect([answer.status, gate.seen.length]).toEqual([503, 6])
-  expect(await answer.text()).toContain('an address of its own')
+  const response = await driven(fetch(`${gate.address}/acme?page=1`))
+  expect([response.status, gate.seen.length]).toEqual([503, 6])
+  expect(await response.text()).toContain('an address of its own')
 })
 
 test('a redirect keeps method, body and query', async () => {
   const { owner, other } = await ownerAndOther({ redirect: true })
-  const answer = await driven(fetch(`${other.address}/acme?q=a%20b+c`, { method: 'PUT', body: 'hello' }))
-  expect(answer.url).toContain(`${owner.address}/acme?q=a%20b+c&mandate-route=1.`)
-  expect([await answer.text(), owner.seen[0]?.method]).toEqual(['owner:acme:hello', 'PUT'])
+  const response = await driven(fetch(`${other.address}/acme?q=a%20b+c`, { method: 'PUT', body: 'hello' }))
+  expect(response.url).toContain(`${owner.address}/acme?q=a%20b+c&mandate-route=1.`)
+  expect([await response.text(), owner.seen[0]?.method]).toEqual(['owner:acme:hello', 'PUT'])
 })
 
 test('nonsense in the routing headers neither delays nor misleads a request', async () => {
@@ -218,20 +218,20 @@ test('any text names an entity, through three restarts of its owner', async () =
   for (const name of ['', '/orders/1']) expect((await ask(gate, name)).status).toBe(400)
 })
 
-test("the error of start is the program's to answer", async () => {
+test("the error of start is the program's to handle", async () => {
   await member('a', { start: () => Promise.reject(new Error('no database')) })
   expect(await driven(ask(await gateway('gate')))).toMatchObject({ status: 500, body: 'Error: no database' })
 })
 
-test('a claim that Kafka does not take is answered with 503', async () => {
+test('a claim that Kafka does not take gets 503', async () => {
   const pod = await member('a')
   const when = ({ request }: ArrivedRequest) =>
     request.api === 'Produce' && request.topics[0]?.topic === '__coordination_fleet'
   const refusal = cluster.rule({ when, times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode: 19 })
-  const answer = ask(pod)
+  const response = ask(pod)
   await driven(refusal.hit())
   await clock.advance(leaseMs)
-  expect(await answer).toMatchObject(unserved(''))
+  expect(await response).toMatchObject(unserved(''))
 })
 
 test('an owner without an address is reported as such', async () => {

@@ -72,8 +72,8 @@ async function dial({ address }: Pod, path = '/acme', options: ClientOptions = {
   const closed = new Promise<string>((resolve) =>
     webSocket.on('close', (code, why) => resolve(`${code} ${why}`.trim())),
   )
-  const [[answer], [greeting]] = await driven(Promise.all([once(webSocket, 'upgrade'), once(webSocket, 'message')]))
-  return { webSocket, closed, answer: answer as IncomingMessage, greeting: String(greeting) }
+  const [[response], [greeting]] = await driven(Promise.all([once(webSocket, 'upgrade'), once(webSocket, 'message')]))
+  return { webSocket, closed, answer: response as IncomingMessage, greeting: String(greeting) }
 }
 
 const upgradeHeaders = { connection: 'Upgrade', upgrade: 'raw' }
@@ -201,9 +201,9 @@ describe('a refusal', () => {
     ['401 Unauthorized\r\nWWW-Authenticate: Bearer\r\n\r\n', 401, ''],
     [`404 Not Found\r\nContent-Length: ${page.length}\r\n\r\n${page}`, 404, page],
     ['403 Forbidden\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nno\r\n0\r\n\r\n', 403, 'no'],
-  ])('of the owner is passed back (%#)', async (answer, status, body) => {
+  ])('of the owner is passed back (%#)', async (response, status, body) => {
     const { owner, other } = await pair()
-    owner.accept = (_, socket) => socket.resume().end(`HTTP/1.1 ${answer}`)
+    owner.accept = (_, socket) => socket.resume().end(`HTTP/1.1 ${response}`)
     const [direct, forwarded] = [await refusal(owner), await refusal(other)]
     expect([forwarded.status, forwarded.body === body]).toEqual([status, true])
     expect(forwarded.headers).toMatchObject(direct.headers)
@@ -238,10 +238,10 @@ describe('a refusal', () => {
 
   test('leaves no connection in the pool, and the early bytes do not reach the owner', async () => {
     const { owner, other } = await pair()
-    const answer = text(dialRaw(other, `${upgradeRequest}GET /acme HTTP/1.1\r\n\r\n`))
+    const response = text(dialRaw(other, `${upgradeRequest}GET /acme HTTP/1.1\r\n\r\n`))
     const served = await nextSocket(owner)
     served.write('HTTP/1.1 401 Unauthorized\r\nContent-Length: 0\r\n\r\n')
-    expect(await answer).toMatch(/^HTTP\/1.1 401/)
+    expect(await response).toMatch(/^HTTP\/1.1 401/)
     expect((await driven(call(`${other.address}/acme`))).body).toBe('owner:acme:')
     expect([await untilEnd(served), served.bytesRead < 400]).toEqual(['', true])
   })
@@ -383,7 +383,7 @@ test.each([
   expect(accepted).toEqual([])
 })
 
-test('an upgrade behind a request that is not answered yet ends the connection', async () => {
+test('an upgrade behind a request that gets no response yet ends the connection', async () => {
   const { owner } = await pair()
   owner.serve = () => undefined
   await driven(untilEnd(dialRaw(owner, `GET /acme HTTP/1.1\r\nHost: a\r\n\r\n${upgradeRequest}`)))
@@ -393,7 +393,7 @@ test('an upgrade behind a request that is not answered yet ends the connection',
 test('bad arguments and a failed `start` reject, and leave the socket to the app', async () => {
   const { fleet } = await member('a', { start: () => Promise.reject(new Error('no database')) })
   const server = createServer()
-  const answer = call(await listen(server), { headers: upgradeHeaders })
+  const response = call(await listen(server), { headers: upgradeHeaders })
   const [request, socket, head] = await once(server, 'upgrade')
   await expect(fleet.forwardUpgrade('acme', request, head, socket)).rejects.toThrow("'upgrade' event")
   await expect(fleet.forwardUpgrade(7 as never, request, socket, head)).rejects.toThrow('the name of an entity')
@@ -402,5 +402,5 @@ test('bad arguments and a failed `start` reject, and leave the socket to the app
   )
   await expect(driven(fleet.forwardUpgrade('acme', request, socket, head))).rejects.toThrow('no database')
   socket.end('HTTP/1.1 500 Oops\r\n\r\n')
-  expect((await answer).status).toBe(500)
+  expect((await response).status).toBe(500)
 })

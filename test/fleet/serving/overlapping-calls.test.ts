@@ -63,7 +63,7 @@ test('`leave` ends a `join` that waits for an earlier `leave`', async () => {
   expect(fleet.health().isReady).toBe(false)
 })
 
-test('`open` does not wait for ever for a `join` that no broker answers', async () => {
+test('`open` does not wait for ever for a `join` that no broker responds to', async () => {
   const link = cluster.link()
   const { fleet } = await join('one', {}, link)
   await clock.settle(fleet.leave())

@@ -142,7 +142,7 @@ describe('after its lease expired, a member', () => {
   )
 })
 
-describe('a commit that nobody answers', () => {
+describe('a commit that gets no response', () => {
   const at = (offset: string) => ({
     offsets: { consumerGroupId: 'billing', topics: [{ topic: 'orders', partitions: [{ partition: 0, offset }] }] },
   })

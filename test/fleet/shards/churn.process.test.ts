@@ -1,4 +1,4 @@
-/** Members come, leave and are cut off, leaders move and answers are lost, in an order that a seed chooses. */
+/** Members come, leave and are cut off, leaders move and responses are lost, in an order that a seed chooses. */
 import { expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import type { Shard } from '../../../src/fleet/index.js'

@@ -28,22 +28,22 @@ test('the call rejects at once if the only broker asked so far fails', async () 
 })
 
 test.each([
-  { before: 'slow answers of all brokers', responsesMs: [[2_000, 2_000, 2_000]], restMs: 0, timeoutMs: 4_000 },
+  { before: 'slow responses of all brokers', responsesMs: [[2_000, 2_000, 2_000]], restMs: 0, timeoutMs: 4_000 },
   { before: 'a stall of all brokers', responsesMs: [[3_000, 3_000, 3_000]], restMs: 0, timeoutMs: 4_000 },
   {
-    before: 'slow answers of all, and then of one',
+    before: 'slow responses of all, and then of one',
     responsesMs: [[1_200, 1_200], [2_000], [2_000]],
     restMs: 0,
     timeoutMs: 500,
   },
-  { before: 'slow answers long ago', responsesMs: [[2_000, 2_000, 2_000]], restMs: 10_000, timeoutMs: 500 },
+  { before: 'slow responses long ago', responsesMs: [[2_000, 2_000, 2_000]], restMs: 10_000, timeoutMs: 500 },
   {
-    before: 'slow answers, and then a fast one',
+    before: 'slow responses, and then a fast one',
     responsesMs: [[2_000, 2_000, 2_000], [10]],
     restMs: 0,
     timeoutMs: 500,
   },
-  { before: 'a slow answer of one broker', responsesMs: [[2_000, 10]], restMs: 0, timeoutMs: 500 },
+  { before: 'a slow response of one broker', responsesMs: [[2_000, 10]], restMs: 0, timeoutMs: 500 },
 ])('after $before, the next broker is asked at $timeoutMs ms', async ({ responsesMs, restMs, timeoutMs }) => {
   const { connection, runtime } = world()
   const ask = () => watched(askAnyBroker(connection, runtime, request, { expiresAt: runtime.monotonicNow() + 5_000 }))

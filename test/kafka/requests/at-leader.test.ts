@@ -1,4 +1,4 @@
-/** Single reads at a partition's leader: what an answer proves about the log, and when a read is repeated. */
+/** Single reads at a partition's leader: what a response proves about the log, and when a read is repeated. */
 import { describe, expect, test } from 'vitest'
 import { fetchAt, listOffset, nextBatchAt, retryRead } from '../../../src/kafka/requests/at-leader.js'
 import { OperatingFailure } from '../../../src/kafka/requests/failures.js'
@@ -97,7 +97,7 @@ test('a hole is a missing offset before, between or within batches, and a marker
     expect(hasHoles(1n, batches)).toBe(true)
 })
 
-test('the offset -1 is an answer only for a time', async () => {
+test('the offset -1 is a response only for a time', async () => {
   const cluster = world()
   cluster.connection.next('ListOffsets', { partitions: [] }).always('ListOffsets', listed(-1n))
   await expect(listOffset(cluster, place, 5n, cluster.deadline(1))).rejects.toThrow('has no offset')

@@ -1,4 +1,4 @@
-/** Requests to a coordinator: found once, found again when an answer says so, repeated on the right schedule, bounded. */
+/** Requests to a coordinator: found once, found again when a response says so, repeated on the right schedule, bounded. */
 import { describe, expect, test } from 'vitest'
 import { coordinationError } from '../../../src/base/errors.js'
 import { transportError, Unanswered } from '../../../src/kafka/requests/failures.js'
@@ -153,7 +153,7 @@ describe('a request to a coordinator', () => {
   })
 })
 
-test('an unanswered request is reported with the error that ended its retries', () => {
+test('a request without a response is reported with the error that ended its retries', () => {
   const refusal = coordinationError('UNAUTHORIZED', 'no', { operation: 'Write', resource: 'x' })
   const sendings = { responseLost: true, mayBeApplied: true, lastErrorCode: undefined }
   expect(transportError(new Unanswered('no', sendings, refusal))).toBe(refusal)
@@ -164,7 +164,7 @@ test('an unanswered request is reported with the error that ended its retries', 
   })
 })
 
-test('a coordinator is busy from its first error 51 until another answer', async () => {
+test('a coordinator is busy from its first error 51 until another response', async () => {
   const cluster = world()
   const { connection, coordinators, runtime } = cluster
   const startedAt = runtime.monotonicNow()

@@ -43,7 +43,7 @@ describe('a plain epoch bump', () => {
   })
 
   test.each([
-    ['a lost answer', lost, { kind: 'failed', unknown: true }],
+    ['a lost response', lost, { kind: 'failed', unknown: true }],
     ['no connection', unreachable, { kind: 'failed', unknown: false }],
     ['51', { errorCode: 51, producerId: -1n, producerEpoch: -1 }, { kind: 'repeat-lookup' }],
     ['14', { errorCode: 14, producerId: -1n, producerEpoch: -1 }, { kind: 'failed', unknown: false }],

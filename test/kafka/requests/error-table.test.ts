@@ -40,7 +40,7 @@ const apis: readonly ApiName[] = [
 
 /** Retriable in Kafka's words, and yet no repetition helps us: each with the reason. */
 const permanentThoughRetriable: ReadonlyMap<number, string> = new Map([
-  [84, 'an answer to ElectLeaders, which is never sent'],
+  [84, 'a response to ElectLeaders, which is never sent'],
   [122, 'share groups are never used'],
   [123, 'share groups are never used'],
   [133, 'share groups are never used'],

@@ -1,4 +1,4 @@
-/** What the cluster is set to: asked of another broker of the list where one does not answer, and not for ever. */
+/** What the cluster is set to: asked of another broker of the list where one does not respond, and not for ever. */
 import { describe, expect, test } from 'vitest'
 import { transactionVersionAsker } from '../../../src/kafka/requests/features.js'
 import { lost, unreachable } from '../../support/scripted-connection.js'

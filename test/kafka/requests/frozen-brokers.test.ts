@@ -1,4 +1,4 @@
-/** Brokers that no longer answer: those that the cluster still lists, and those that it has removed. */
+/** Brokers that no longer respond: those that the cluster still lists, and those that it has removed. */
 import { describe, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import { RemovedBrokers } from '../../../src/kafka/requests/removed-brokers.js'
@@ -9,7 +9,7 @@ import { metadataOf, node, otherNode, watched, world } from './support.js'
 test.each([
   ['refuses connections', unreachable],
   ['takes over a second', 'silent'],
-] as const)('a listed broker that %s is silent until it answers again', async (_, step) => {
+] as const)('a listed broker that %s is silent until it responds again', async (_, step) => {
   const cluster = world()
   const { connection, runtime } = cluster
   const brokers = new SilentBrokers({ ...cluster, deadline: () => cluster.deadline(3) })

@@ -1,4 +1,4 @@
-/** How many partitions a topic has, where the cluster tells, refuses, or does not answer. */
+/** How many partitions a topic has, where the cluster tells, refuses, or does not respond. */
 import { describe, expect, test } from 'vitest'
 import { partitionCountOf } from '../../../src/kafka/requests/partition-count.js'
 import { unreachable } from '../../support/scripted-connection.js'

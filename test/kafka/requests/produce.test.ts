@@ -1,4 +1,4 @@
-/** Produce until answered: by leader, byte for byte, and never a word more than the answers allow. */
+/** Produce until a response comes: by leader, byte for byte, and never a word more than the responses allow. */
 import { describe, expect, test } from 'vitest'
 import { appendPlain } from '../../../src/kafka/requests/plain-append.js'
 import type { PartitionBatch, ProduceOutcome } from '../../../src/kafka/requests/produce.js'

@@ -23,7 +23,7 @@ test.each([
 test.each([
   [600, 300],
   [10_000, 1_000],
-])('of %d ms, %d are spent on ids without an answer', async (givenMs, spentMs) => {
+])('of %d ms, %d are spent on ids without a response', async (givenMs, spentMs) => {
   const runtime = new ManualClock()
   await runtime.advance(5_000)
   const startedAt = runtime.monotonicNow()

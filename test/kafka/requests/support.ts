@@ -25,7 +25,7 @@ export interface World extends Cluster {
   readonly connection: ScriptedConnection
 }
 
-/** A cluster whose look-ups are answered: every topic has 4 partitions on `node`, which is every coordinator too. */
+/** A cluster whose look-ups get responses: every topic has 4 partitions on `node`, which is every coordinator too. */
 export function world(): World {
   const runtime = new ManualClock()
   const connection = new ScriptedConnection(runtime)

@@ -1,4 +1,4 @@
-/** The questions of checks and observers: each gets its answer, or the reason why there is none. */
+/** The questions of checks and observers: each gets its result, or the reason why there is none. */
 import { describe, expect, test } from 'vitest'
 import { describeTransactions, SharedLookups } from '../../../src/kafka/requests/describe-transactions.js'
 import { abortHanging, asHanging, openTransactionsIn } from '../../../src/kafka/requests/hanging.js'

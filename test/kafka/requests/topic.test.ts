@@ -466,7 +466,7 @@ describe('a cluster that refuses settings', () => {
   })
 })
 
-describe('a cluster that does not answer', () => {
+describe('a cluster that does not respond', () => {
   test('gives TRANSPORT at the deadline', async () => {
     const cluster = world()
     cluster.connection.always('Metadata', unreachable)

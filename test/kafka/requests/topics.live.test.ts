@@ -1,4 +1,4 @@
-/** Topics that change under the feet of their users, as real brokers answer: one made just now, and a coordination topic that got partitions. */
+/** Topics that change under the feet of their users, as real brokers respond: one made just now, and a coordination topic that got partitions. */
 import { expect, test } from 'vitest'
 import { parseRole, rolePartition } from '../../../src/index.js'
 import { describeWithKafka, freshName } from '../../support/kafka-suites.js'

@@ -35,7 +35,7 @@ const offsets = {
 }
 const nextIdAndEpoch = { ...idAndEpoch, producerEpoch: idAndEpoch.producerEpoch + 1 }
 
-/** Every request succeeds unless the test scripts another answer. Writes to `covered` topics look for lost markers. */
+/** Every request succeeds unless the test scripts another response. Writes to `covered` topics look for lost markers. */
 function begin(...covered: string[]) {
   const cluster = world()
   const { connection, runtime } = cluster
@@ -366,7 +366,7 @@ describe('records that an earlier transaction left open', () => {
     await expect(write()).rejects.toThrow('EndTxn(abort) was lost')
   })
 
-  test('are looked for at each new leader, and nothing is written without an answer', async () => {
+  test('are looked for at each new leader, and nothing is written without a response', async () => {
     const { connection, write } = begin('my-jobs')
     connection.next(
       'Metadata',

@@ -1,4 +1,4 @@
-/** Transactions under one token: their order (I11, add before produce), their doubt (I9, unknown outcome), and what each answer makes of the epoch. */
+/** Transactions under one token: their order (I11, add before produce), their doubt (I9, unknown outcome), and what each response makes of the epoch. */
 import { describe, expect, test } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import type { ApiResponse } from '../../../src/kafka/requests/api-table.js'
@@ -87,7 +87,7 @@ describe('the order of requests (I11, add before produce)', () => {
     expect(sequencesOf({ connection } as World)).toEqual([0, 2])
   })
 
-  test('TxnOffsetCommit goes out only after AddOffsetsToTxn answered 0', async () => {
+  test('TxnOffsetCommit goes out only after AddOffsetsToTxn succeeded', async () => {
     const { connection, runtime, transaction, epoch } = begin()
     connection.next('AddOffsetsToTxn', { errorCode: 51 }, { errorCode: 0 })
     connection.next('TxnOffsetCommit', offsetCommitResponse(0)).next('EndTxn', { errorCode: 0 })
@@ -118,7 +118,7 @@ describe('the order of requests (I11, add before produce)', () => {
 
   test('a tainted epoch begins no transaction', () => {
     const { epoch, ...cluster } = begin()
-    epoch.taint = 'an answer was lost'
+    epoch.taint = 'a response was lost'
     expect(() => new Transaction(cluster, epoch)).toThrow('tainted')
   })
 })
@@ -358,7 +358,7 @@ describe('Produce (I9, unknown outcome)', () => {
     const { connection, runtime, transaction, epoch } = begin()
     const other = { topic: 'jobs', partition: 2, records: [record('c')] }
     connection.always('AddPartitionsToTxn', addResponse(0))
-    // One leader, one request: partition 1 is answered 48, partition 2 is left out for ever.
+    // One leader, one request: partition 1 gets error 48, partition 2 is left out for ever.
     connection.always('Produce', ({ request }) => ({
       topics: produceResponse(48)({ request } as never).topics.map(({ topic, partitions }) => ({
         topic,

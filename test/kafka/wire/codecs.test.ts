@@ -1,5 +1,5 @@
 /**
- * The newest version of every codec against bytes made by hand from Kafka's message definitions. Each answer carries a tagged field that nobody
+ * The newest version of every codec against bytes made by hand from Kafka's message definitions. Each response carries a tagged field that nobody
  * knows at every level, as a newer broker may send it.
  */
 import { readFileSync } from 'node:fs'
@@ -36,7 +36,7 @@ function body(): WireWriter {
   return new WireWriter()
 }
 
-/** An answer with its header's tagged fields and the throttle time that most begin with. */
+/** A response with its header's tagged fields and the throttle time that most begin with. */
 function throttled(): Reply {
   return new Reply().tags().int32(throttleMs)
 }
@@ -819,17 +819,17 @@ describe.each(Object.keys(cases) as ApiName[])('%s', (name) => {
     expect(codec).toMatchObject({ name, maxVersion: version })
   })
 
-  test('reads the answer, unknown tagged fields and the throttle time included', () => {
+  test('reads the response, unknown tagged fields and the throttle time included', () => {
     expect(decodePayload(codec, version, reply.toBuffer())).toEqual({ throttleMs, response })
   })
 
-  test('refuses an answer with a byte too many', () => {
+  test('refuses a response with a byte too many', () => {
     expect(() => decodePayload(codec, version, Buffer.concat([reply.toBuffer(), Buffer.alloc(1)]))).toThrow(
       MalformedError,
     )
   })
 
-  test('refuses an answer that is cut off anywhere', () => {
+  test('refuses a response that is cut off anywhere', () => {
     const whole = reply.toBuffer()
     for (let length = 0; length < whole.length; length += 1) {
       expect(() => decodePayload(codec, version, whole.subarray(0, length))).toThrow(MalformedError)

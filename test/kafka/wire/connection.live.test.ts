@@ -32,7 +32,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
   const group = freshName('group')
   const complaints: string[] = []
   let connection: ClusterConnection
-  /** Who answers what: the leader of partition 0 unless a coordinator does. */
+  /** Who responds to what: the leader of partition 0 unless a coordinator does. */
   let leader: Node
   let transactionCoordinator: Node
   let groupCoordinator: Node
@@ -53,7 +53,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     })
   }
 
-  /** Asks again while `codeOf` the answer says that the broker is not ready yet. */
+  /** Asks again while `codeOf` the response says that the broker is not ready yet. */
   async function ready<Reply>(ask: () => Promise<Reply>, codeOf: (response: Reply) => number): Promise<Reply> {
     for (;;) {
       const response = await ask()
@@ -197,7 +197,7 @@ describeWithKafka('the connection seam on a broker', kind, (cluster) => {
     }
     const noErrors = { errorCode: 0, errorMessage: null, recordErrors: [] }
     for (const _ of ['first', 'again']) {
-      // The same bytes again are answered with the same offset (I9, unknown outcome).
+      // The same bytes again get the same offset (I9, unknown outcome).
       expect(await send(produce)).toEqual({
         topics: [{ topic, partitions: [{ partition: 0, baseOffset: start, ...noErrors }] }],
       })

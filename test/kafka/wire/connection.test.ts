@@ -465,7 +465,7 @@ describe('deadlines', () => {
     ['with a huge requestTimeout', { requestTimeout: 2 ** 31 - 1 }],
     ['with a requestTimeout that is not enforced', { enforceRequestTimeout: false }],
   ])(
-    '%s, a request times out exactly at its deadline if only ApiVersions is answered, and the next one reconnects',
+    '%s, a request times out exactly at its deadline if only ApiVersions gets its response, and the next one reconnects',
     async (_, config) => {
       const runtime = new ManualClock()
       const { broker, send, complaints } = await setUp({ runtime, config })
@@ -558,7 +558,7 @@ describe('deadlines', () => {
     await broker.allClosed()
   })
 
-  test('a late answer to a request that timed out changes nothing', async () => {
+  test('a late response to a request that timed out changes nothing', async () => {
     const runtime = new ManualClock()
     const { broker, send, complaints } = await setUp({ runtime })
     const silent = send()
@@ -815,7 +815,7 @@ describe('throttling', () => {
 describe('SASL', () => {
   const sasl = { mechanism: 'plain', username: 'u', password: 'p' } as const
 
-  /** Answers as a broker that lets sessions live for `lifetimeMs`, or refuses with `errorCode`. */
+  /** Responds as a broker that lets sessions live for `lifetimeMs`, or refuses with `errorCode`. */
   function saslScript(lifetimeMs: bigint, errorCode = 0): Script {
     return (request) => {
       if (respondWithVersions(request)) return

@@ -1,4 +1,4 @@
-/** What each request and answer of the seam means in the field names of Java's message classes. It knows no byte. */
+/** What each request and response of the seam means in the field names of Java's message classes. It knows no byte. */
 import fc from 'fast-check'
 import type { ApiName, ApiRequest } from '../../../src/kafka/requests/api-table.js'
 import type { ProducedBatch } from '../../../src/kafka/requests/record-types.js'
@@ -13,7 +13,7 @@ export interface Meaning<A extends ApiName> {
   /** The fields of all versions. */
   readonly request: (request: ApiRequest<A>) => object
   readonly respond: (response: Java, version: number) => object
-  /** The answer's outer lists have one element, because the request had. */
+  /** The response's outer lists have one element, because the request had. */
   readonly isAboutOne?: boolean
 }
 

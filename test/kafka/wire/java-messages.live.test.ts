@@ -1,4 +1,4 @@
-/** Every version of every codec against the message classes of Java's client, with generated requests and answers. */
+/** Every version of every codec against the message classes of Java's client, with generated requests and responses. */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

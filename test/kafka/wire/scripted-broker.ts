@@ -1,7 +1,7 @@
 /**
- * A broker that does as a test says: it counts its connections, keeps every request it got, and answers by script.
+ * A broker that does as a test says: it counts its connections, keeps every request it got, and responds by script.
  *
- * By default it answers ApiVersions as kafkajs asks it and is silent to everything else.
+ * By default it responds to ApiVersions as kafkajs asks it and is silent to everything else.
  */
 import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
@@ -11,7 +11,7 @@ export interface ScriptedRequest {
   readonly api: string
   readonly version: number
   readonly socket: Socket
-  /** Sends this request's answer; `body` is what follows the headers. */
+  /** Sends this request's response; `body` is what follows the headers. */
   readonly respond: (body: Buffer) => void
 }
 
@@ -33,7 +33,7 @@ export type Ranges = readonly (readonly [apiKey: number, minVersion: number, max
 
 export const usualRanges: Ranges = Object.values(apiKeys).map((key) => [key, 0, 20] as const)
 
-/** The body of an ApiVersions answer in the versions 1 and 2, which kafkajs asks for. */
+/** The body of an ApiVersions response in the versions 1 and 2, which kafkajs asks for. */
 export function versionsResponse(ranges: Ranges = usualRanges, throttleMs = 0): Buffer {
   return new WireWriter()
     .int16(0)
@@ -50,7 +50,7 @@ export function respondWithVersions(request: ScriptedRequest): boolean {
   return true
 }
 
-/** The body of an EndTxn answer. */
+/** The body of an EndTxn response. */
 export function endTxnResponse(errorCode: number, throttleMs = 0): Buffer {
   return new WireWriter().int32(throttleMs).int16(errorCode).tags().toBuffer()
 }

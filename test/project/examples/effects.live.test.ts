@@ -16,7 +16,7 @@ interface Database {
 
 const takeOvers = rounds(1, 20)
 
-/** Runs a story, checks each of its rounds, and answers its output. */
+/** Runs a story, checks each of its rounds, and returns its output. */
 async function expectRefusals(target: string, brokers: readonly string[] | undefined, count: number): Promise<string> {
   const story = new Program('examples/effects/run.mjs', brokers, [target, `${count}`])
   onTestFinished(() => story.signal('SIGTERM'))

@@ -84,7 +84,7 @@ function suite(): void {
     await limitProducers(broker, undefined)
   })
 
-  test('leads behind a TLS listener that takes 1.5 s to answer, with a connectionTimeout that allows it', async () => {
+  test('leads behind a TLS listener that takes 1.5 s to respond, with a connectionTimeout that allows it', async () => {
     const text = readFileSync(projectPath('examples', 'first.mjs'), 'utf8')
     const options = {
       connectionTimeout: 10_000,

@@ -26,9 +26,9 @@ describeWithKafka('the example of tenants', { nodes: 1, transactionVersion: 2 },
       proxy.rule({ api: 'Produce', when: (request) => request.mentions(text) }, { do: 'delay', ms: 0 })
     const book = (tenant: string, order: number) =>
       eventually(async () => {
-        const answer = await put(tenant, order)
-        expect(answer.status, program.output).toBe(200)
-        return await answer.json()
+        const response = await put(tenant, order)
+        expect(response.status, program.output).toBe(200)
+        return await response.json()
       })
 
     return {

@@ -27,7 +27,7 @@ interface Debit {
   readonly amount: number
 }
 
-/** `status` is the code of the error if there was no answer. */
+/** `status` is the code of the error if there was no response. */
 interface Answer {
   readonly status: number | string
   readonly body: string
@@ -40,9 +40,9 @@ function post({ host, port }: Pod, { id, ...fields }: Debit, agent: Agent | fals
   const headers = { 'content-type': 'application/json', 'idempotency-key': id }
   return new Promise((resolve) => {
     const failed = (error: NodeJS.ErrnoException): void => resolve({ status: String(error.code), body: '' })
-    request({ host, port, agent, headers, method: 'POST', path: '/debits' }, (answer) => {
-      text(answer).then(
-        (body) => resolve({ status: answer.statusCode ?? 0, body }),
+    request({ host, port, agent, headers, method: 'POST', path: '/debits' }, (response) => {
+      text(response).then(
+        (body) => resolve({ status: response.statusCode ?? 0, body }),
         () => resolve({ status: 'cut off', body: '' }),
       )
     })
@@ -59,11 +59,11 @@ async function beginDebit({ host, port }: Pod, id: string, upTo: 'head' | 'body'
   const split = upTo === 'head' ? head.length : whole.length - 1
   const socket = connect(port, host)
   await once(socket, 'connect')
-  const answer = text(socket).catch(String)
+  const response = text(socket).catch(String)
   socket.write(whole.slice(0, split))
   return () => {
     socket.write(whole.slice(split))
-    return answer
+    return response
   }
 }
 
@@ -107,7 +107,7 @@ async function expectExit({ program }: Pod, code: number): Promise<void> {
   expect(await Promise.race([program.ended, late]), program.output).toBe(code)
 }
 
-/** Callers that stay on their connection for as long as their pod answers, and then repeat at `spare`. */
+/** Callers that stay on their connection for as long as their pod responds, and then repeat at `spare`. */
 class Load {
   /** The balances that each account's debits were answered with. */
   readonly balances = new Map<string, number[]>()
@@ -129,16 +129,16 @@ class Load {
       const number = this.#sent++
       // No account gets more debits than it has money.
       const debit = { id: `id-${number}`, account: `account-${Math.floor(number / 800)}-${number % 8}`, amount: 1 }
-      let answer = await post(pod, debit, agent)
-      for (; answer.status !== 200 && !this.#isStopped; answer = await post(pod, debit, agent)) {
-        this.failures.add(`${answer.status} at ${pod === spare ? 'the other pod' : 'the stopping pod'}`)
-        if (pod === spare || typeof answer.status === 'number') continue
+      let response = await post(pod, debit, agent)
+      for (; response.status !== 200 && !this.#isStopped; response = await post(pod, debit, agent)) {
+        this.failures.add(`${response.status} at ${pod === spare ? 'the other pod' : 'the stopping pod'}`)
+        if (pod === spare || typeof response.status === 'number') continue
         pod = spare
         this.moved += 1
       }
-      if (answer.status !== 200) break
+      if (response.status !== 200) break
       this.acknowledged.push(debit.id)
-      this.balances.set(debit.account, [...(this.balances.get(debit.account) ?? []), JSON.parse(answer.body).balance])
+      this.balances.set(debit.account, [...(this.balances.get(debit.account) ?? []), JSON.parse(response.body).balance])
     }
     agent.destroy()
   }
@@ -207,8 +207,8 @@ export async function tryWallet(path: string, connectTo?: (pod: Pod) => Promise<
   a.program.signal('SIGTERM')
   await eventually(() => load.moved === callersForEachPod)
   expect(await arriving()).toMatch(/^HTTP\/1.1 200 .*\r\nConnection: close\r\n.*\{"balance":99\}/is)
-  const [answer] = await Promise.all([running(), expectExit(a, 0)])
-  expect(answer).toMatch(/^HTTP\/1.1 200 .*\{"balance":99\}/s)
+  const [response] = await Promise.all([running(), expectExit(a, 0)])
+  expect(response).toMatch(/^HTTP\/1.1 200 .*\{"balance":99\}/s)
 
   await load.untilMore()
   await load.stop()

@@ -132,8 +132,8 @@ async function openConsole(showcase: Showcase): Promise<string> {
 /** The console reuses its list for a moment. After a minute the samples are taken anyway, to name what is gone. */
 async function untilListed(url: string, wanted: RegExp): Promise<void> {
   for (let tries = 0; tries < 600; tries++) {
-    const answer = await fetch(new URL('/api/roles', url))
-    if (!answer.ok || wanted.test(await answer.text())) return
+    const response = await fetch(new URL('/api/roles', url))
+    if (!response.ok || wanted.test(await response.text())) return
     await delay(100)
   }
 }
@@ -141,8 +141,11 @@ async function untilListed(url: string, wanted: RegExp): Promise<void> {
 async function promisesOfConsole(url: string): Promise<readonly PromiseLine[]> {
   const lines: PromiseLine[] = []
   for (const route of routes) {
-    const answer = await fetch(new URL(route, url))
-    lines.push(given(`console ${route}`, String(answer.status)), ...fieldsOf(`console ${route}`, [await answer.json()]))
+    const response = await fetch(new URL(route, url))
+    lines.push(
+      given(`console ${route}`, String(response.status)),
+      ...fieldsOf(`console ${route}`, [await response.json()]),
+    )
   }
   return lines
 }

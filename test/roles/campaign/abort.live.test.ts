@@ -59,7 +59,7 @@ describeWithKafka('acquire aborted', { nodes: 1, transactionVersion: 2 }, (clust
 
   describe.each([
     { fault: 'hold', state: 'is on its way' },
-    { fault: 'holdAnswer', state: 'was applied and is not answered' },
+    { fault: 'holdAnswer', state: 'was applied and gets no response' },
   ] as const)('while a request $state', ({ fault }) => {
     test.concurrent.each(steps)('$name', async ({ match, newTopic, bumps }) => {
       const { bootstrap } = cluster()
@@ -201,7 +201,7 @@ describeWithKafka('tryAcquire', { nodes: 1, transactionVersion: 2 }, (cluster) =
     }
   })
 
-  test('of a held role answers undefined and does not even register', async () => {
+  test('of a held role returns undefined and does not even register', async () => {
     const { bootstrap } = cluster()
     const role = freshName('try')
     const [holder, other] = [clientOf(bootstrap, 'holder'), clientOf(bootstrap, 'other')]
@@ -219,7 +219,7 @@ describeWithKafka('tryAcquire', { nodes: 1, transactionVersion: 2 }, (cluster) =
     }
   })
 
-  test('behind a member that waits answers undefined and takes its registration back', async () => {
+  test('behind a member that waits returns undefined and takes its registration back', async () => {
     const { bootstrap } = cluster()
     const role = freshName('try')
     const proxy = await startFrameProxy(bootstrap)

@@ -172,7 +172,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     })
   })
 
-  describe('after an answer was lost', () => {
+  describe('after a response was lost', () => {
     /** Leads through a proxy, writes once, lays the fault, runs `doubtful`, and waits for the next work. */
     async function loseResponse(
       role: string,
@@ -256,7 +256,7 @@ describeWithKafka('lead', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       { what: 'was applied', fault: { do: 'dropAnswer' } },
     ] as const)('to Produce, which $what: nothing is visible, and lead leads again at once', async ({ fault }) => {
       const role = freshName('lead')
-      const value = `never answered, ${fault.do}`
+      const value = `without a response, ${fault.do}`
       const { sent, reason } = await loseResponse(
         role,
         // Its time is up long before the lease, so that the abort has its own.

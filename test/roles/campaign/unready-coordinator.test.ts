@@ -10,7 +10,7 @@ type Api = NonNullable<RequestMatch['api']>
 
 useCluster({ brokers: 3 })
 
-/** Answers `api` with the code for `ms`, counted from the first such request. */
+/** Responds to `api` with the code for `ms`, counted from the first such request. */
 function refuse(api: Api, errorCode: number, ms: number) {
   let firstAt: number | undefined
   const when = (): boolean => {
@@ -141,7 +141,7 @@ test.each<[Api, Fault, number]>([
   await expectRejection(newClient({ leaseMs: 3_000 }).tryAcquire(role), ms, ms + 100)
 })
 
-test('tryAcquire outlasts one lost answer to an epoch bump, and rejects after a request timeout of them', async () => {
+test('tryAcquire outlasts one lost response to an epoch bump, and rejects after a request timeout of them', async () => {
   cluster.rule({ api: 'InitProducerId' }, { do: 'cutAnswer' })
   expect(await clock.settle(newClient().tryAcquire('other'))).toMatchObject({ role: 'other' })
   cluster.rule({ api: 'InitProducerId', times: always }, { do: 'cutAnswer' })

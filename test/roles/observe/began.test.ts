@@ -41,8 +41,8 @@ describe.each(['LogAppendTime', 'CreateTime'])('on a topic with %s, and a leader
 
   test.each([
     ['nothing is lost', undefined],
-    ["the answer to the first lease's Produce is lost", { api: 'Produce', skip: 1 }],
-    ["the answer to the first lease's commit is lost", { api: 'EndTxn' }],
+    ["the response to the first lease's Produce is lost", { api: 'Produce', skip: 1 }],
+    ["the response to the first lease's commit is lost", { api: 'EndTxn' }],
   ] as const)('all readers give the time of the first lease if %s', async (_, match) => {
     createTopic(type)
     const rule = match && cluster.rule(match, { do: 'cutAnswer' })

@@ -1,4 +1,4 @@
-/** When `LeaseAges` measures a coordinator's clock, and which answers it trusts. The coordinator is scripted. */
+/** When `LeaseAges` measures a coordinator's clock, and which responses it trusts. The coordinator is scripted. */
 import { expect, test, vi } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import type { Cluster } from '../../../src/kafka/requests/cluster.js'

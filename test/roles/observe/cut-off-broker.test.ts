@@ -69,7 +69,7 @@ test('a standby whose brokers know nothing new finds others', async () => {
       const respond = stale[request.api]
       if (respond !== undefined) return await soon(500, () => respond(request, end))
       return await soon(options.expiresAt - clock.monotonicNow(), () => {
-        throw new RequestFailure('timeout', `${request.api} had no answer`, { written: true })
+        throw new RequestFailure('timeout', `${request.api} had no response`, { written: true })
       })
     },
     () => {

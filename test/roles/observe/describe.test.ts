@@ -104,7 +104,7 @@ describe('describe', () => {
     expect(await observing([{ log: held, lookup: 'CompleteCommit' }])).toEqual({ state: 'held', seen: 1 })
   })
 
-  test('and all roles are asked for again where one broker of the list does not answer', async () => {
+  test('and all roles are asked for again where one broker of the list does not respond', async () => {
     const runtime = new ManualClock()
     const connection = new ScriptedConnection(runtime, clusterWithStates({ runtime }))
     const settings = settingsOf({ kafka: {}, runtime, memberId: 'm', requestTimeoutMs: 1_000 })

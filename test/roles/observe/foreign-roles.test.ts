@@ -8,7 +8,7 @@ import { clock, cluster, freshCluster, newClient } from '../../support/memory.js
 const errorCode = 53
 const isForeign = (role: string): boolean => role.startsWith('billing')
 
-/** The answer as a principal gets it that may not describe the roles of others. */
+/** The response as a principal gets it that may not describe the roles of others. */
 const refusals: { readonly [A in ApiName]?: (request: ApiRequest<A>, response: ApiResponse<A>) => ApiResponse<A> } = {
   DescribeTransactions: (_, { transactions }) => ({
     transactions: transactions.map((one) => (isForeign(one.transactionalId) ? { ...one, errorCode } : one)),

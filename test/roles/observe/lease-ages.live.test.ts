@@ -2,7 +2,7 @@
  * On real brokers, a new client tells a live lease from an expired one at once. The judge is the lease's append time in the raw log.
  *
  * Probes are awaited for about a second, and a transaction that began after the lease leaves its end in doubt for a while. So another
- * client is asked after an `unproven`. A wrong answer always fails.
+ * client is asked after an `unproven`. A wrong result always fails.
  */
 import { connect, type Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -99,7 +99,7 @@ async function judgedStates(stage: Stage, isDatable = canProbe): Promise<readonl
 
 const dated = (state: string): readonly string[] => [canProbe ? state : 'unproven']
 
-/** Judges the answers while the dead leader's lease runs out, and after its end. */
+/** Judges the results while the dead leader's lease runs out, and after its end. */
 async function expectExpiry(stage: Stage): Promise<void> {
   await judgedStates(stage)
   const lastEnd = [...(await leaseEnds(stage)).values()].at(-1) ?? expect.unreachable('no lease')

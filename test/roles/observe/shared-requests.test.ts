@@ -1,4 +1,4 @@
-/** Questions that are asked at the same time share requests, and still get answers that are newer than their call. */
+/** Questions that are asked at the same time share requests, and still get results that are newer than their call. */
 import { expect, onTestFinished, test } from 'vitest'
 import type { CoordinationClient } from '../../../src/index.js'
 import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
@@ -27,7 +27,7 @@ test.each([
   expect(treated.length).toBeLessThan(requests)
 })
 
-test('a call does not take the answer of a request that was sent before it', async () => {
+test('a call does not take the response of a request that was sent before it', async () => {
   const [observer, leader] = [connect('observer'), connect('leader')]
   await clock.settle(observer.describe('orders'))
   const slow = cluster.rule({ api: 'ListOffsets', times: 2 }, { do: 'delayAnswer', ms: 2_000 })
@@ -39,7 +39,7 @@ test('a call does not take the answer of a request that was sent before it', asy
   await clock.settle(early)
 })
 
-test('a caller that gives up takes no answer from those who share its request', async () => {
+test('a caller that gives up takes no response from those who share its request', async () => {
   const client = connect('observer')
   await clock.settle(client.roles())
   cluster.rule({ times: Number.POSITIVE_INFINITY }, { do: 'delayAnswer', ms: 50 })

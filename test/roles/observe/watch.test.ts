@@ -106,19 +106,19 @@ function lookups({ connection }: World): readonly SeenRequest<'DescribeTransacti
   return connection.of('DescribeTransactions')
 }
 
-/** From now on the cluster answers this code. */
+/** From now on the cluster responds with this code. */
 function refuse({ cluster }: World, api: 'DescribeTransactions' | 'ListOffsets', errorCode: number): void {
   cluster.rule({ api, times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode })
 }
 
-/** The next polls of the leader and the watcher are answered with OFFSET_OUT_OF_RANGE. */
+/** The next polls of the leader and the watcher get OFFSET_OUT_OF_RANGE. */
 function outOfRange({ cluster }: World): void {
   cluster.rule({ api: 'Fetch', times: 2 }, { do: 'answer', errorCode: 1 })
   // Something that ends the polls in flight.
   cluster.append(states, 0, { records: [{ key: Buffer.from('other'), value: null, headers: [], timestamp: 0n }] })
 }
 
-/** From now on only the watcher's looks stay unanswered. */
+/** From now on only the watcher's looks get no response. */
 function silenceLooks({ connection }: World): void {
   connection.always('DescribeTransactions', 'silent')
 }
@@ -202,7 +202,7 @@ describe('a watch', () => {
     await watch.return()
   })
 
-  test('tells that a lease expired, and that a role is vacant, while a lookup stays unanswered', async () => {
+  test('tells that a lease expired, and that a role is vacant, while a lookup gets no response', async () => {
     const given = world()
     const leadership = await lead(given)
     const watch = given.watch([role])

@@ -1,6 +1,6 @@
 /**
  * A member whose leader queries PostgreSQL and then writes to Kafka, again and again. Each term has a session of its own.
- * It answers each line of its input with its health, and closes at the input's end. `at` is on the machine's monotonic clock.
+ * It responds to each line of its input with its health, and closes at the input's end. `at` is on the machine's monotonic clock.
  */
 import { createRequire } from 'node:module'
 import { createInterface } from 'node:readline'

@@ -28,7 +28,7 @@ const hasty = { leaseMs: 300_000, renewIntervalMs: 100_000, staggerMs: 1_000, cl
 /** A leader sees in its long poll that it has a successor, in a tenth of a second or so, and not only at its next renewal. */
 const longestMs = 10_000
 
-/** Keeps the log from a member: what it learns then it learns from the broker's answers to its requests. */
+/** Keeps the log from a member: what it learns then it learns from the broker's responses to its requests. */
 function blindfold(proxy: FrameProxy): Rule {
   return proxy.rule({ api: 'Fetch', times: Number.POSITIVE_INFINITY }, { do: 'holdAnswer' })
 }

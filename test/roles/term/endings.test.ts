@@ -79,7 +79,7 @@ test('close leaves no timer behind a work that never settles, so that the proces
   const closedAt = clock.monotonicNow()
   await clock.settle(client.close({ timeoutMs: 1_000 }))
   expect(clock.monotonicNow() - closedAt).toBe(1_000)
-  // The cluster in memory still has a long poll to answer, which takes 5 s. The lease would last for 29 s more.
+  // The cluster in memory still has a long poll to complete, which takes 5 s. The lease would last for 29 s more.
   await clock.advance(5_000)
   expect(clock.pendingTimers).toBe(0)
   expect(await leading).toBeUndefined()

@@ -58,7 +58,7 @@ describeOnBothVersions('hand-over by resign', (cluster) => {
     // It tails the role from before the first lease, so the age of each lease is proven to it.
     expect((await observer.describe(role)).state).toBe('vacant')
     await first.acquire(role)
-    // Not `ask`, whose wait has a limit: the last campaigns stay unanswered until the suite ends.
+    // Not `ask`, whose wait has a limit: the last campaigns get no response until the suite ends.
     const campaign = ({ child }: Member): void => child.send({ id: role, do: 'acquire', role })
     for (const member of others) campaign(member)
     const leaders = [first.memberId]

@@ -182,7 +182,7 @@ describe('acquiring', () => {
     expect(acquiring.now().error).toBe(reason)
   })
 
-  test('of a first lease whose commit was answered late leads nothing, and then leads anew', async () => {
+  test('of a first lease whose commit got its response late leads nothing, and then leads anew', async () => {
     const given = world()
     given.cluster.rule({ api: 'EndTxn' }, { do: 'cutAnswer' })
     const { leadership, connection } = await lead(given)
@@ -262,7 +262,7 @@ describe('renewing', () => {
   })
 })
 
-test('a broker that let one request go unanswered is looked for again by all', async () => {
+test('a broker that left one request without a response is looked for again by all', async () => {
   const { runtime, leadership, connection } = await lead()
   await runtime.advance(0)
   await leadership.send(job('a')).catch((error: unknown) => error)
@@ -350,7 +350,7 @@ describe('a guarded write', () => {
     expect(committedJobs(cluster)).toEqual(['a'])
   })
 
-  test('whose commit is answered at the second asking is done, and the term ends: TERM_ENDED', async () => {
+  test('whose commit gets its response at the second asking is done, and the term ends: TERM_ENDED', async () => {
     const { runtime, leadership, cluster } = await lead()
     cluster.rule({ api: 'EndTxn' }, { do: 'cutAnswer' })
     const sent = watched(leadership.send(job('a')))
@@ -360,7 +360,7 @@ describe('a guarded write', () => {
     expect(committedJobs(cluster)).toEqual(['a'])
   })
 
-  test('whose commit nobody answers for certain is COMMIT_UNKNOWN, and the term ends', async () => {
+  test('whose commit gets no certain response is COMMIT_UNKNOWN, and the term ends', async () => {
     const { runtime, leadership, cluster } = await lead()
     cluster.rule({ api: 'EndTxn' }, { do: 'cutAnswer' })
     cluster.rule({ api: 'EndTxn' }, { do: 'answer', errorCode: 90 })
@@ -370,7 +370,7 @@ describe('a guarded write', () => {
     expect(leadership.signal.reason).toMatchObject({ code: 'TERM_ENDED' })
   })
 
-  test('whose Produce is never answered is no success, and the epoch begins nothing more', async () => {
+  test('whose Produce never gets a response is no success, and the epoch begins nothing more', async () => {
     const { runtime, leadership, cluster, connection } = await lead()
     connection.always('Produce', lost)
     const sent = watched(leadership.send(job('a')))
@@ -380,7 +380,7 @@ describe('a guarded write', () => {
     expect(committedJobs(cluster)).toEqual([])
   })
 
-  test('whose addition stays without an answer until late in the lease costs its transaction and not the term', async () => {
+  test('whose addition stays without a response until late in the lease costs its transaction and not the term', async () => {
     const { runtime, leadership, connection, told } = await lead(world({ requestTimeoutMs: 9_000 }))
     await runtime.advanceUntil(() => told.some(({ name }) => name === 'renewed'), 4_000)
     connection.next('AddPartitionsToTxn', 'silent')
@@ -612,13 +612,13 @@ class AsyncLocalStorageProbe {
 }
 
 describe('a loss that the log shows', () => {
-  test('before any answer does: a lookup is made for each writer that nobody has named', async () => {
+  test('before any response does: a lookup is made for each writer that nobody has named', async () => {
     const { runtime, cluster, connection } = await lead()
     const key = encodeKey({ kind: 'lease', role })
     const candidate = (): Promise<void> => commitAsStranger(cluster, runtime, () => ({ key, value: null }))
     const lookups = (): number => connection.of('DescribeTransactions').length
     const before = lookups()
-    // Answered after the second candidate has been read.
+    // The response comes after the second candidate has been read.
     cluster.rule({ api: 'DescribeTransactions' }, { do: 'delay', ms: 2 * (restMs + 10) + 1 })
     await candidate()
     await runtime.advance(restMs + 10)
@@ -669,7 +669,7 @@ describe('resigning', () => {
     expect(connection.of('Produce')).toHaveLength(before)
   })
 
-  test('with a seal that nobody answers is already-ended at the deadline, with LEASE_EXPIRED', async () => {
+  test('with a seal that gets no response is already-ended at the deadline, with LEASE_EXPIRED', async () => {
     const { runtime, leadership, connection, services } = await lead()
     connection.always('InitProducerId', lost)
     const resigned = watched(leadership.resign())
@@ -679,7 +679,7 @@ describe('resigning', () => {
     expect(leadership.signal.reason).toMatchObject({ code: 'LEASE_EXPIRED' })
   })
 
-  test('with a tombstone that nobody answers is resigned: the token is dead', async () => {
+  test('with a tombstone that gets no response is resigned: the token is dead', async () => {
     const { runtime, leadership, connection } = await lead()
     connection.always('AddPartitionsToTxn', lost)
     const resigned = watched(leadership.resign())

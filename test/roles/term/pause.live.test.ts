@@ -197,7 +197,7 @@ describeWithKafka('a stopped process', { nodes: 1, transactionVersion: 2 }, (clu
     )
   })
 
-  test('that woke with a commit unanswered cannot tell its outcome, and its lease has expired', async () => {
+  test('that woke with a commit in flight cannot tell its outcome, and its lease has expired', async () => {
     const { bootstrap } = cluster()
     const role = freshName('paused')
     const topic = await guardedTopic(bootstrap)

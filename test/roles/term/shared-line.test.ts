@@ -1,4 +1,4 @@
-/** A broker that stands still while it holds a commit: the term goes on when the answer comes within the lease, whatever else waits there. */
+/** A broker that stands still while it holds a commit: the term goes on when the response comes within the lease, whatever else waits there. */
 import { beforeEach, expect, test } from 'vitest'
 import type { CoordinationClient, Leadership } from '../../../src/index.js'
 import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
@@ -10,7 +10,7 @@ beforeEach(() => {
   client = newClient({ memberId: 'first' })
 })
 
-/** The broker stops, is asked something, then gets the commit of a transaction that was filled before, and answers after `pausedMs`. */
+/** The broker stops, is asked something, then gets the commit of a transaction that was filled before, and responds after `pausedMs`. */
 async function commitsLate(leadership: Leadership, pausedMs: number, ask: () => void): Promise<void> {
   let finish: () => void = () => undefined
   let committed: Promise<void> = Promise.resolve()

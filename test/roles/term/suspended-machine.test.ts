@@ -1,5 +1,5 @@
 /**
- * A machine that sleeps with a request in flight: when it wakes, the answer is there and looks new, because the monotonic clock stood still.
+ * A machine that sleeps with a request in flight: when it wakes, the response is there and looks new, because the monotonic clock stood still.
  * Whole clients on the cluster in memory, one of them in a process whose machine can be suspended.
  */
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -26,7 +26,7 @@ beforeEach(() => {
   bumped = 0
   const network = {
     carry(passage: Passage) {
-      // The log comes a little later than all other answers, so that it does not tell of a loss first.
+      // The log comes a little later than all other responses, so that it does not tell of a loss first.
       if (passage.channel === 'poll') clock.setTimer(200, () => passage.arrive())
       else passage.arrive()
       if (passage.direction !== 'toBroker') return
@@ -48,7 +48,7 @@ afterEach(async () => {
   await clock.settle(Promise.all([sleeper.close(), others.close()]))
 })
 
-test('a leader that slept over the answer to its renewal has no time left when it wakes', async () => {
+test('a leader that slept over the response to its renewal has no time left when it wakes', async () => {
   const leadership = await clock.settle(sleeper.acquire(role))
   const next = others.acquire(role)
   sleepsAt = 'EndTxn'
@@ -62,7 +62,7 @@ test('a leader that slept over the answer to its renewal has no time left when i
   expect(successor.remainingMs()).toBeGreaterThan(0)
 })
 
-test('a winner that slept over the answer to its first lease is given no term that is over', async () => {
+test('a winner that slept over the response to its first lease is given no term that is over', async () => {
   sleepsAt = 'EndTxn'
   const won = sleeper.acquire(role)
   await clock.advance(2_000)
@@ -76,7 +76,7 @@ test('a winner that slept over the answer to its first lease is given no term th
   expect(leadership.term > successor.term).toBe(true)
 })
 
-test('a challenger that slept over the answer to its lookup deposes nobody', async () => {
+test('a challenger that slept over the response to its lookup deposes nobody', async () => {
   const holder = await clock.settle(others.acquire(role))
   const waiting = sleeper.acquire(role)
   await clock.advance(1_000)

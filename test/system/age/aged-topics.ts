@@ -104,7 +104,7 @@ export async function changeSettings(
       const configEntries = Object.entries(all).map(([name, value]) => ({ name, value }))
       const resources = [{ type: kafkajs.ConfigResourceTypes.TOPIC, name, configEntries }]
       await admin.alterConfigs({ validateOnly: false, resources })
-      // The broker learns of the change a moment after the controller has answered.
+      // The broker learns of the change a moment after the controller has responded.
       for (let isKnown = false; !isKnown; ) {
         const configs = await configsOf(admin, name)
         isKnown = configs.every((one) => (changes[one.configName] ?? one.configValue) === one.configValue)

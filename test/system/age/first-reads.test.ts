@@ -47,19 +47,19 @@ async function fill(): Promise<void> {
 
 function slowClient(slowTopic?: string) {
   const link = { isFrozen: false, failsEvery: Number.POSITIVE_INFINITY }
-  let slowAnswers = 0
+  let slowResponses = 0
   const logged: { readonly message: string; readonly fields: Record<string, unknown> }[] = []
   const log = (fields: object, message: string) => void logged.push({ message, fields: { ...fields } })
   const kafka = interposed(cluster, async ({ request }, pass) => {
-    const answer = await pass()
+    const response = await pass()
     const { api, topic, skipsMarkers } = request as { api: string; topic?: string; skipsMarkers?: boolean }
-    if (api !== 'Fetch' || skipsMarkers !== true || topic !== (slowTopic ?? topic)) return answer
-    const { errorCode, partitions } = answer as ApiResponse<'Fetch'>
-    if (partitions.every(({ batches }) => batches.length <= 2)) return answer
+    if (api !== 'Fetch' || skipsMarkers !== true || topic !== (slowTopic ?? topic)) return response
+    const { errorCode, partitions } = response as ApiResponse<'Fetch'>
+    if (partitions.every(({ batches }) => batches.length <= 2)) return response
     await sleep(clock, 500)
-    if (++slowAnswers % link.failsEvery === 0) throw new RequestFailure('closed', 'the link broke', { written: true })
+    if (++slowResponses % link.failsEvery === 0) throw new RequestFailure('closed', 'the link broke', { written: true })
     const cut = partitions.map((one) => ({ ...one, batches: one.batches.slice(0, link.isFrozen ? 0 : 1) }))
-    return { errorCode, partitions: cut } as typeof answer
+    return { errorCode, partitions: cut } as typeof response
   })
   const logger = { debug: () => undefined, info: log, warn: log, error: log }
   return { client: newClient({ kafka, logger }), logged, link }

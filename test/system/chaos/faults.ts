@@ -50,7 +50,7 @@ const hangMs = 7_000
 const methodBeginsMs = 500
 const backlogMs = 3_000
 const answerMs = 30_000
-/** Others take over and answer in this time, so a frozen pod wakes with stale state. */
+/** Others take over and respond in this time, so a frozen pod wakes with stale state. */
 const beyondLeaseMs = 8_000
 const skewsMs = [-86_400_000, -600_000, -20_000, -2_000, 2_000, 20_000, 600_000, 86_400_000]
 

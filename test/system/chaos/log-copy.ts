@@ -17,8 +17,8 @@ import {
 import { WireConnection } from '../../support/wire.js'
 
 const longPollMs = 1_000
-/** A paused broker answers nothing. */
-const answerMs = 3_000
+/** A paused broker does not respond. */
+const responseMs = 3_000
 const retryMs = 200
 const catchUpMs = 30_000
 
@@ -88,7 +88,7 @@ export class LogCopy implements AsyncDisposable {
   /** Ends when the broker is away or refuses. */
   async #tailAt(address: string, { topic, partition, entries }: PartitionCopy): Promise<void> {
     const connection = await WireConnection.open(address)
-    const silence = setTimeout(() => connection.close(), answerMs)
+    const silence = setTimeout(() => connection.close(), responseMs)
     try {
       for (; !this.#isOver; silence.refresh()) {
         const position = BigInt(entries.length)

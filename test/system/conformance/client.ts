@@ -1,7 +1,7 @@
 /**
- * One client of the contract: each request once and by the seam, at the broker that serves it, with its answer as it came.
+ * One client of the contract: each request once and by the seam, at the broker that serves it, with its response as it came.
  *
- * It asks again only where its name says so (`bumped`, `topic`, `finished`, `until`), and judges no answer but there.
+ * It asks again only where its name says so (`bumped`, `topic`, `finished`, `until`), and judges no response but there.
  */
 import { inspect } from 'node:util'
 import { expect } from 'vitest'
@@ -65,20 +65,20 @@ export class ContractClient {
     return sleep(this.target.runtime, ms)
   }
 
-  /** Asks until `isIt` says that the answer is the one waited for; fails with the last answer. */
+  /** Asks until `isIt` says that the response is the one waited for; fails with the last response. */
   async until<T>(ask: () => Promise<T>, isIt: (response: T) => boolean, forWhat: string): Promise<T> {
     const end = this.target.runtime.monotonicNow() + longestWaitMs
     for (;;) {
       const response = await ask()
       if (isIt(response)) return response
       if (this.target.runtime.monotonicNow() > end) {
-        throw new Error(`Waited ${longestWaitMs} ms for ${forWhat}; the last answer was ${inspect(response)}`)
+        throw new Error(`Waited ${longestWaitMs} ms for ${forWhat}; the last response was ${inspect(response)}`)
       }
       await this.wait(1)
     }
   }
 
-  /** Asks until the answer is of the request and not of a cluster that is still moving. */
+  /** Asks until the response is of the request and not of a cluster that is still moving. */
   settled<T>(ask: () => Promise<T>, codeOf: (response: T) => number): Promise<T> {
     return this.until(ask, (response) => !passing.has(codeOf(response)), 'a code that does not pass by itself')
   }
@@ -288,7 +288,7 @@ export class ContractClient {
       ...idAndEpochOf(idAndEpoch),
       topics: topics.map((topic) => ({ topic, partitions: [partition] })),
     })
-    // Kafka answers topics in any order.
+    // Kafka lists topics in any order.
     return topics.map(
       (wanted) => responded.find(({ topic }) => topic === wanted)?.partitions[0]?.errorCode ?? Number.NaN,
     )
@@ -360,7 +360,7 @@ export class ContractClient {
     return only(only(topics).partitions)
   }
 
-  /** Produce within a transaction that was begun; must succeed, and answers the offset of the first record. */
+  /** Produce within a transaction that was begun; must succeed, and returns the offset of the first record. */
   async write(
     transactionalId: string,
     idAndEpoch: ProducerIdAndEpoch,

@@ -1,6 +1,6 @@
 /**
  * The intended differences between the cluster in memory and Kafka, which `docs/guides/testing.md` lists. Where a request can show a
- * difference, its entry has the answers of both.
+ * difference, its entry has the responses of both.
  *
  * If a difference disappears, its test fails: remove the entry. Fix an unintended difference, and do not list it.
  */

@@ -1,7 +1,7 @@
 /**
  * What the contract is run against: one cluster, reached by the seam, and what the contract needs to do to it.
  *
- * Data and interfaces only. A target answers and moves; it judges nothing.
+ * Data and interfaces only. A target responds and moves; it judges nothing.
  */
 
 import type { Runtime } from '../../../src/base/runtime.js'
@@ -9,7 +9,7 @@ import type { Node } from '../../../src/kafka/requests/api-table.js'
 import type { ClusterConnection } from '../../../src/kafka/requests/connection.js'
 import type { ServedName, ServedRequest, ServedResponse } from '../../../src/testing/memory/served.js'
 
-/** What is known of a target before it runs: cases are chosen, and answers foretold, by it. */
+/** What is known of a target before it runs: cases are chosen, and responses foretold, by it. */
 export interface TargetFacts {
   readonly brokers: 1 | 3
   /** The cluster's level of the feature `transaction.version`. */
@@ -63,7 +63,7 @@ export interface Target {
   /** Opens one more connection, which its user closes. */
   connect(): ClusterConnection
   readonly other: OtherClient
-  /** One more, with connections of its own: who waits for an answer on one asks nothing else there. */
+  /** One more, with connections of its own: who waits for a response on one asks nothing else there. */
   readonly another: OtherClient
   /** Runs a case; where time stands still until it is moved, moves it. */
   run(body: () => Promise<void>): Promise<void>

@@ -167,7 +167,7 @@ export function memoryTarget(facts: TargetFacts, cluster: MemoryCluster, runtime
   const other: OtherClient = {
     ask: async <A extends OtherApi>({ id }: Node, request: ServedRequest<A>, version: number) => {
       const outcome = await cluster.serve<A>(id, request, { version, clientId: 'other' })
-      if (outcome.kind !== 'response') throw new Error(`${request.api} ${version} had no answer: ${outcome.kind}`)
+      if (outcome.kind !== 'response') throw new Error(`${request.api} ${version} had no response: ${outcome.kind}`)
       return outcome.response
     },
     close: () => {},

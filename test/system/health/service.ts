@@ -31,7 +31,7 @@ export interface Caller {
   call(): Promise<unknown>
 }
 
-/** The member has answered with an error, so its health has to tell, and not the gateway's. The message is the step that failed. */
+/** The member has responded with an error, so its health has to tell, and not the gateway's. The message is the step that failed. */
 export class AnsweredWithError extends Error {}
 class SendFailed extends Error {}
 
@@ -159,8 +159,8 @@ export class Service {
     const timeout = new AbortController()
     const timer = clock.setTimer(3_000, () => timeout.abort(new DOMException('timed out', 'TimeoutError')))
     try {
-      const answer = await this.process('gateway').fleet.fetch(entity, `/${entity}`, { signal: timeout.signal })
-      if (!answer.ok) throw new AnsweredWithError(answer.statusText)
+      const response = await this.process('gateway').fleet.fetch(entity, `/${entity}`, { signal: timeout.signal })
+      if (!response.ok) throw new AnsweredWithError(response.statusText)
     } finally {
       timer.cancel()
     }

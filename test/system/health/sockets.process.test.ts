@@ -69,16 +69,16 @@ test('a gateway whose forwarded requests all end with 502 says so, and recovers'
   const gateway = fleetOf({ kafka, leaseMs: 2_000 })
   const { address } = await listen((request, response) => void gateway.forward('acme', request, response))
   const call = async (): Promise<number> => {
-    const answer = await fetch(address)
-    await answer.text()
-    return answer.status
+    const response = await fetch(address)
+    await response.text()
+    return response.status
   }
   await vi.waitFor(async () => {
     expect(await call()).toBe(502)
     expect(gateway.health().problem).toMatch(/requests for 'acme' have failed .* broke off/)
   }, patiently)
   isBroken = false
-  // The handler's own 502 is an answer.
+  // The handler's own 502 is a response.
   expect(await call()).toBe(502)
   expect(gateway.health().problem).toBeUndefined()
 }, 180_000)

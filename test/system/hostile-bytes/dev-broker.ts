@@ -9,7 +9,7 @@ import { cases } from '../../testing/dev-broker/version-cases.js'
 import { BodyWriter } from '../../testing/dev-broker/versioned-wire.js'
 import type { Decoder } from './fuzz.js'
 
-/** Undefined where no answer has come after a second: a request may ask for a longer wait. Throws why the connection was closed. */
+/** Undefined where no response has come after a second: a request may ask for a longer wait. Throws why the connection was closed. */
 async function responsesTo(bytes: Buffer): Promise<readonly Buffer[] | undefined> {
   const clock = new ManualClock()
   const cluster = new MemoryCluster({ runtime: clock, internalPartitions: 1 })

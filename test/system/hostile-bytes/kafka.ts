@@ -1,4 +1,4 @@
-/** The decoders of Kafka's answers and record batches. `programs/record.ts` has taken the samples from a real broker. */
+/** The decoders of Kafka's responses and record batches. `programs/record.ts` has taken the samples from a real broker. */
 import { readFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'
 import { compressFrameSync } from 'lz4-napi'
@@ -119,7 +119,7 @@ await decompress(4, zstdFrame(Buffer.of(1)))
 export const decoders: readonly Decoder[] = [
   ...Object.values(codecs).map(
     (codec): Decoder => ({
-      name: `answer to ${codec.name}`,
+      name: `response to ${codec.name}`,
       samples: responsesTo(codec.name),
       decode: (bytes) => decodePayload(codec as ApiCodec<ApiName>, codec.maxVersion, bytes),
       isOwnError,

@@ -76,7 +76,7 @@ describe('compressed batches', () => {
     await expect(decompress(codec, Buffer.concat(Array(129).fill(frame)))).rejects.toThrow('134217728 bytes')
   })
 
-  test('of all partitions of an answer share those 8 MiB', () => {
+  test('of all partitions of a response share those 8 MiB', () => {
     const bytes = packed(batchOf(1, mebibyte), 'gzip', zlib.gzipSync)
     const reply = new Writer()
     const writer = new FieldWriter(reply, true).end().int32(0).int16(0).int32(0)

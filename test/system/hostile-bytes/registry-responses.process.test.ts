@@ -1,4 +1,4 @@
-/** Damaged answers of a schema registry, over HTTP. */
+/** Damaged responses of a schema registry, over HTTP. */
 import { expect, test } from 'vitest'
 import { isCoordinationError } from '../../../src/base/errors.js'
 import { avroOrder } from '../../schema-registry/orders.js'
@@ -9,7 +9,7 @@ import { fuzz } from './fuzz.js'
 const jsonOrder = { type: 'object', properties: { id: { type: 'integer' } }, required: ['id'] }
 const ofProtobuf = { protobuf: { encode: () => Buffer.alloc(0), decode: () => ({}) }, messageName: 'a.B.E' }
 
-test('a damaged answer gives a codec or an error of the library', async () => {
+test('a damaged response gives a codec or an error of the library', async () => {
   const stub = await StubRegistry.start()
   const responses = [
     { id: 1, schema: JSON.stringify(avroOrder), references: [] },

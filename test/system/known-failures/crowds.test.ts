@@ -44,7 +44,7 @@ test('a member that takes the role again and again leaves the next term to the o
   expect(await clock.settle(again)).toMatchObject({ memberId: 'greedy' })
 })
 
-test('two hundred questions at once are answered by one reading of the partition', async () => {
+test('two hundred questions at once are served by one reading of the partition', async () => {
   await clock.settle(startProcess('leader').client.acquire(role))
   const { client } = startProcess('fresh')
   const fetches = cluster.rule(

@@ -35,7 +35,7 @@ test('a leader whose connections are half open knows when its lease ends, though
   expect(successor.signal.aborted).toBe(false)
 })
 
-test('a lone member is fenced by nobody when the answer to its own epoch bump is lost', async () => {
+test('a lone member is fenced by nobody when the response to its own epoch bump is lost', async () => {
   const { client } = startProcess('lone')
   cluster.rule({ api: 'InitProducerId', times: 3 }, { do: 'answer', errorCode: 51 })
   const lost = cluster.rule({ api: 'InitProducerId' }, { do: 'cutAnswer' })

@@ -298,7 +298,7 @@ function isHolders({ member, incarnation }: Registered, told: Settled | undefine
 
 const told = new WeakMap<Process, readonly string[]>()
 
-/** What is wrong in what the process knows. It has read a part of one log, so the answer is its own for ever. */
+/** What is wrong in what the process knows. It has read a part of one log, so the result is its own for ever. */
 function knowledge(log: World['log'], process: Process): readonly string[] {
   const breaches = told.get(process) ?? wrongIn(log, process)
   told.set(process, breaches)

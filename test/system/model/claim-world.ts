@@ -28,7 +28,7 @@ type Phase =
   | { readonly at: 'claiming'; readonly row: bigint }
   /** The judge has no objection, and the commit was not asked for yet. */
   | { readonly at: 'deciding'; readonly row: bigint }
-  /** The commit was answered, and its marker was not read. */
+  /** The commit got its response, and its marker was not read. */
   | { readonly at: 'hoping'; readonly row: bigint }
   | { readonly at: 'serving'; readonly row: bigint }
   /** It no longer serves, and the row that says so is written. */

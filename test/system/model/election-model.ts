@@ -384,7 +384,7 @@ class Moves {
         this.#doubt(
           placed({ ...committed, budget: left.budget, calm: 0 }, index, doubting),
           index,
-          `${memberId} commits its first lease, and the answer is lost`,
+          `${memberId} commits its first lease, and the response is lost`,
         ),
         this.#doubt(
           placed({ ...left, calm: 0 }, index, doubting),
@@ -464,7 +464,7 @@ class Moves {
         this.#doubt(
           placed({ ...committed, budget: left.budget, calm: 0 }, index, again(world)),
           index,
-          `${memberId} renews, the answer is lost, and it contends again`,
+          `${memberId} renews, the response is lost, and it contends again`,
         ),
         this.#doubt(
           placed({ ...left, calm: 0 }, index, again(world)),

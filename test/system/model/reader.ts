@@ -61,7 +61,7 @@ function readNow(process: Process, log: Log, tick: number): Reading {
   }
 }
 
-/** What a DescribeTransactions of the role answers now. */
+/** What a DescribeTransactions of the role returns now. */
 export function describeRoles({ state, producerId, producerEpoch }: Coordinator, tick: number): Lookup {
   const found = state !== 'unknown'
   return { found, state: found ? state : '', producerId, producerEpoch, sentAt: msAt(tick), respondedAt: msAt(tick) }

@@ -49,7 +49,7 @@ export interface Bounds {
   readonly leavings: number
   /** How often, in ticks, somebody has not done by the end of a tick what it could have done, or not read what was there. */
   readonly lateness: number
-  /** EndTxns whose answer is lost. */
+  /** EndTxns whose response is lost. */
   readonly lostAnswers: number
   /** Epoch bumps that are given a new producer id, smaller than the one before. */
   readonly rotations: number
@@ -148,7 +148,7 @@ export interface World {
   readonly coordinator: Coordinator
   readonly places: readonly Place[]
   readonly budget: Budget
-  /** Ticks since anybody was late or died, a marker was due, or an answer was lost. */
+  /** Ticks since anybody was late or died, a marker was due, or a response was lost. */
   readonly calm: number
 }
 

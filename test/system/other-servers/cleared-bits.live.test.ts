@@ -1,4 +1,4 @@
-/** Real Kafka, whose answers are changed as a server that clears transactional bits would give them. */
+/** Real Kafka, whose responses are changed as a server that clears transactional bits would give them. */
 import { Partitioners } from 'kafkajs'
 import { expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'

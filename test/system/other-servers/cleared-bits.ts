@@ -15,13 +15,13 @@ export function clearingBits(cluster: ConnectableCluster, { covers, removesMarke
   const cleared = (batch: FetchedBatch): FetchedBatch =>
     batch.control === undefined || removesMarkers ? { ...batch, transactional: false, control: undefined } : batch
   return interposed(cluster, async <A extends ApiName>({ request }: Sent<A>, pass: () => Promise<ApiResponse<A>>) => {
-    const answer = await pass()
-    if (request.api !== 'Fetch') return answer
+    const response = await pass()
+    if (request.api !== 'Fetch') return response
     const { topic } = request as Sent<'Fetch'>['request']
-    const partitions = (answer as ApiResponse<'Fetch'>).partitions.map((one) => ({
+    const partitions = (response as ApiResponse<'Fetch'>).partitions.map((one) => ({
       ...one,
       batches: one.batches.map((batch) => (covers(topic, batch) ? cleared(batch) : batch)),
     }))
-    return { ...answer, partitions }
+    return { ...response, partitions }
   })
 }

@@ -143,7 +143,7 @@ describe.each(lengths)('a coordination topic that is made again $name', ({ more 
     const leadership = await clock.settle(connectTo(redpanda).client.acquire('role'))
     await clock.advance(100)
     if (state !== 'polls') {
-      // The Fetch is on its way throughout the change, so no answer is an error.
+      // The Fetch is on its way throughout the change, so no response is an error.
       const late = cluster.rule({ api: 'Fetch' }, { do: 'delay', ms: 1_500 })
       cluster.append(topic, 0, { records: [recordOf('wakes the poll')] })
       await clock.settle(late.hit())

@@ -1,4 +1,4 @@
-/** Clients of the cluster in memory that get what a server with fewer requests, fields or codes would answer. */
+/** Clients of the cluster in memory that get what a server with fewer requests, fields or codes would respond. */
 
 import type { ApiName, ApiRequest, ApiResponse, Node } from '../../../src/kafka/requests/api-table.js'
 import {
@@ -13,7 +13,7 @@ import { withCause } from '../../support/logger.js'
 import { clock, cluster, type WatchedClient, watchedClient } from '../../support/memory.js'
 
 export interface Server {
-  /** New values for the fields of these names, at any depth of requests and answers. */
+  /** New values for the fields of these names, at any depth of requests and responses. */
   readonly fields?: Readonly<Record<string, (value: unknown) => unknown>>
   readonly lacks?: readonly ApiName[]
 }

@@ -1,4 +1,4 @@
-/** A server that answers DescribeTransactions with -1 both for an unknown id and for a failure. */
+/** A server that responds to DescribeTransactions with -1 both for an unknown id and for a failure. */
 import { expect, test } from 'vitest'
 import { clock, cluster, failure, record, useCluster, withOrders } from '../../support/memory.js'
 import { connectTo, redpanda } from './seam.js'

@@ -101,7 +101,7 @@ export class Audit {
     return new Fleet({ client, name: this.names.fleet, placement: 'here', address })
   }
 
-  /** The member `owner`, which has the entity `acme` and answers requests with its id. */
+  /** The member `owner`, which has the entity `acme` and responds to requests with its id. */
   async owner(config?: KafkaConfig, options: Partial<ClientOptions> = {}): Promise<Fleet> {
     const fleet = this.fleet(this.client(config, { memberId: 'owner', ...options }), await serve('owner'))
     await fleet.join()
@@ -121,7 +121,7 @@ export class Audit {
   }
 }
 
-/** The address of a server that answers with `text` until the test ends. */
+/** The address of a server that responds with `text` until the test ends. */
 export async function serve(text: string): Promise<string> {
   const server = createServer((_request, response) => response.end(text)).listen(0, '127.0.0.1')
   onTestFinished(() => server.close().closeAllConnections())

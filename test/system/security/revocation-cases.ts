@@ -31,7 +31,7 @@ export function revocationCases(broker: () => SecuredBroker): void {
         return fleet
       }),
     )
-    /** Asks both members, of which the owner answers. The id makes a repetition harmless. */
+    /** Asks both members, of which the owner responds. The id makes a repetition harmless. */
     function count(entity: string, id: string): Promise<number> {
       const countOn = async (fleet: (typeof fleets)[number]): Promise<number> => {
         await using handle = await fleet.open(entity)

@@ -92,13 +92,13 @@ export async function startSecuredBroker(
     address,
     ssl,
     byCertificate: { brokers: [`127.0.0.1:${tlsPort}`], ssl },
-    // The salt and the signature in the answers of SCRAM are enough to test guessed passwords. `,i=4096` follows the salt.
+    // The salt and the signature in the responses of SCRAM are enough to test guessed passwords. `,i=4096` follows the salt.
     secrets: [password, wrongPassword, passphrase, tokenId, ...ssl.key.split('\n').slice(10, 11), ',i=4096'],
     bySasl: (sasl) => ({ brokers: [address], ssl: { ca: own.cert }, sasl }),
     async allow(user, grants) {
       const acl = grants.map((grant) => entryOf(user, grant))
       if (acl.length > 0) await admin.createAcls({ acl })
-      // The controller answers before it has told the broker.
+      // The controller responds before it has told the broker.
       for (const entry of acl) while ((await admin.describeAcls(entry)).resources.length === 0);
     },
     async revoke(user, grant) {

@@ -72,7 +72,7 @@ const suspend: Fault = (world, ms) => {
   return () => life.process.wake()
 }
 
-/** A machine is suspended with a request in flight: when it wakes, the answer is there and looks new. */
+/** A machine is suspended with a request in flight: when it wakes, the response is there and looks new. */
 const suspendedAtRequest: Fault = (world) => {
   const api = oneOf(world, ['EndTxn', 'InitProducerId', 'DescribeTransactions', 'ListOffsets'] as const)
   if (api === undefined) return undefined
@@ -211,7 +211,7 @@ const outageInTransaction: Fault = (world) => {
   }
 }
 
-/** A request is applied and its answer lost; the copy that follows on another connection is held up there, and arrives much later. */
+/** A request is applied and its response lost; the copy that follows on another connection is held up there, and arrives much later. */
 const copied: Fault = (world) => {
   // A late end does the greatest harm: it ends the transaction that is open by then.
   const draw = world.random()
@@ -255,7 +255,7 @@ function isPlainBump(request: ServedRequest): boolean {
   return request.api === 'InitProducerId' && request.producerId < 0n
 }
 
-/** The answer to the next requests of one API is lost, or comes very late. */
+/** The response to the next requests of one API is lost, or comes very late. */
 const withoutResponse: Fault = (world) => {
   const api = oneOf(world, [...transactionApis, 'DescribeTransactions', 'ListOffsets', 'Fetch'] as const)
   if (api === undefined) return undefined

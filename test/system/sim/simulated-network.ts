@@ -1,6 +1,6 @@
 /**
  * The network of the simulation, between one process and the brokers: latency, silence in one direction or both, breaks before and after a
- * request was applied, requests and answers that come very late.
+ * request was applied, requests and responses that come very late.
  *
  * It keeps the order of a connection (the connection does), and draws everything from the seed.
  */
@@ -18,7 +18,7 @@ export interface NetworkWeather {
   /** Chance of each passage to come later by up to `lateMs`. */
   late: number
   readonly lateMs: number
-  /** How much later than all others the answers to long polls of the coordination topic come, in ms. */
+  /** How much later than all others the responses to long polls of the coordination topic come, in ms. */
   pollMs: number
   /** The same for the log of a fleet. */
   fleetPollMs: number

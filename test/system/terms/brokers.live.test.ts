@@ -124,7 +124,7 @@ async function writing(
     /** Each writes five more records. */
     goOn: all,
     longestGaps: (from: number): readonly number[] => writers.map((writer) => writer.longestGapMs(from)),
-    /** Ends it, and judges: nothing acknowledged is lost, no standby led, and nothing but a lost answer (I9, unknown outcome) cost a term. */
+    /** Ends it, and judges: nothing acknowledged is lost, no standby led, and nothing but a lost response (I9, unknown outcome) cost a term. */
     judge: async (what: string, gaps: readonly number[]): Promise<void> => {
       giveUp.abort(new Error('enough'))
       const waited = await Promise.allSettled(waits)
@@ -156,7 +156,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         const [node] = cluster.nodes
         if (node === undefined) throw new Error('no broker')
         const topic = await coordinationTopic(cluster)
-        // A timeout shorter than the pause, so that answers are lost, and arrive late.
+        // A timeout shorter than the pause, so that responses are lost, and arrive late.
         const leader = clientOf(topic, 'leader', { requestTimeoutMs: 1_000 })
         const standby = clientOf(topic, 'standby')
         const cast = [{ what: 'its role', role: freshName('role'), guarded: [1] }]

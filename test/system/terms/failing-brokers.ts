@@ -15,7 +15,7 @@ import {
 
 /**
  * Brokers that are taken for dead sooner than by default, so that a crash takes seconds here. A coordinator waits for a broker that
- * neither answers nor closes as long as `request.timeout.ms` (30 s by default) before it sends a transaction's markers to the next.
+ * neither responds nor closes as long as `request.timeout.ms` (30 s by default) before it sends a transaction's markers to the next.
  */
 export const overrides = {
   'request.timeout.ms': '4000',

@@ -117,7 +117,7 @@ async function groupOffset({ bootstrap, role, guarded }: Scene): Promise<string 
   return found?.partitions[0]?.offset
 }
 
-/** Another client of the id aborts by EndTxn while its Produce is on its way. Resolves with the answer to that Produce. */
+/** Another client of the id aborts by EndTxn while its Produce is on its way. Resolves with the response to that Produce. */
 async function abortedByHand(
   producer: HandMade,
   topic: string,

@@ -12,7 +12,7 @@ import { headerText } from '../../support/raw-log.js'
 
 const timing = { leaseMs: 3_000, renewIntervalMs: 1_000, staggerMs: 500, requestTimeoutMs: 2_000 }
 const outagesMs = isLongForm ? [5_000, 30_000, 90_000] : [5_000]
-/** From the first broker that answers again until somebody works: elections of the brokers, back-offs, a lease, and a busy machine. */
+/** From the first broker that responds again until somebody works: elections of the brokers, back-offs, a lease, and a busy machine. */
 const longestReturnMs = 30_000
 
 describe.each(kinds())('$name', ({ name, kind }) => {

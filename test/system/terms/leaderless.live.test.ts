@@ -80,7 +80,7 @@ describe.each(kinds({ nodes: 3 }))('$name', ({ kind }) => {
         const isNot = (leader: number): boolean => leader !== node.id
         const commands = freshName('commands')
         await placedTopic(bootstrap, commands, [[node.id]])
-        // A timeout for a busy machine: both commits are answered only once the cluster does without the broker.
+        // A timeout for a busy machine: both commits get responses only once the cluster does without the broker.
         const leader = clientOf(topic, 'leader', {
           leaseMs: 20_000,
           renewIntervalMs: 1_000,

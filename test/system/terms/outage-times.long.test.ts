@@ -1,7 +1,7 @@
 /**
  * How long a failed broker stops commits, with Kafka's default settings.
  *
- * The lease is longer than any outage, so a term may end by a lost answer only.
+ * The lease is longer than any outage, so a term may end by a lost response only.
  */
 import { describe, expect, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'

@@ -87,7 +87,9 @@ describe.each(kinds())('on $name', ({ name: kindName, kind }) => {
         expected.push({ ...told, offset: await writePlainly(bootstrap, topic, [record]) })
       }
       // A record without a key is refused by the broker itself on a compacted topic.
-      await expect(writePlainly(bootstrap, topic, [{ key: null, value: 'x' }])).rejects.toThrow('Produce answered 87')
+      await expect(writePlainly(bootstrap, topic, [{ key: null, value: 'x' }])).rejects.toThrow(
+        'Produce responded with 87',
+      )
 
       await Promise.all([leadership.renew(), beside.renew()])
       const fresh = clients.watched('fresh', { topic })

@@ -1,5 +1,5 @@
 /**
- * Whatever a partition of the coordination topic ends with or has been through, `describe` and `acquire` answer by what is committed in
+ * Whatever a partition of the coordination topic ends with or has been through, `describe` and `acquire` go by what is committed in
  * it, and soon.
  *
  * The brokers of this file clean their logs within a second or so, so that compaction is seen and not imagined.
@@ -206,7 +206,7 @@ describe.each(kinds())('a partition on $name', ({ name: kindName, kind }) => {
           while (!isReached(await shape())) await delay(200)
         }
         const truth = await scene.prepare({ bootstrap, topic, role, hand, shape, until })
-        // EndTxn is answered before the marker is written.
+        // EndTxn gets its response before the marker is written.
         await until(({ batches }) => batches.length === 0 || batches.at(-1)?.control !== undefined)
         scene.expectShape(await shape())
 

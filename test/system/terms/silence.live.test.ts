@@ -30,7 +30,7 @@ const configurations: Readonly<Record<string, Partial<KafkaConfig>>> = {
 
 type Fault = Direction | 'reset'
 
-/** Lays the fault; what it answers takes it away. */
+/** Lays the fault; what it returns takes it away. */
 function disturb(proxy: FrameProxy, fault: Fault, broker?: string): () => void {
   const disturbance = fault === 'reset' ? proxy.block(broker) : proxy.silence(fault, broker)
   return () => disturbance.lift()

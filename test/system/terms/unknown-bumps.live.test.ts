@@ -1,5 +1,5 @@
 /**
- * Epoch bumps and seals whose answer is lost, or that are lost and arrive late: the role is led soon, no token is handed out twice, and what
+ * Epoch bumps and seals whose response is lost, or that are lost and arrive late: the role is led soon, no token is handed out twice, and what
  * arrives late costs at most one needless end of a term, never a write.
  */
 import { beforeAll, describe, expect, test } from 'vitest'
@@ -18,7 +18,7 @@ import { untilWaiting } from '../../support/roster.js'
 import { expectTruth, Leader, recorded, told } from './doubt.js'
 
 const leaseMs = 60_000
-/** Many tests wait for it. An answer that is late where no fault was laid would cost a bump more than they count. */
+/** Many tests wait for it. A response that is late where no fault was laid would cost a bump more than they count. */
 const requestTimeoutMs = 3_000
 /** Ten times the aims: three seconds from the timeout of a plain epoch bump, and one from the end of a term. */
 const longestAfterBumpMs = 10 * 3_000
@@ -125,7 +125,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         try {
           const leadership = await leader.term(1)
           expect(rule.treated.length).toBe(1)
-          // Said again it is answered the same: a compare-and-swap is done once.
+          // Said again it gets the same response: a compare-and-swap is done once.
           expect(leadership.token.producerEpoch).toBe(2)
           await leadership.renew()
           expect((await describeRoles(bootstrap, role)).producerEpoch).toBe(2)

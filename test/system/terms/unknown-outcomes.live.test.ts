@@ -1,5 +1,5 @@
 /**
- * Requests whose answer is lost, and requests that are lost and arrive late: what the caller is told is what the log holds, an epoch in
+ * Requests whose response is lost, and requests that are lost and arrive late: what the caller is told is what the log holds, an epoch in
  * doubt begins no further transaction (I9, unknown outcome), and `lead` leads again without waiting for a lease to run out.
  */
 
@@ -117,7 +117,7 @@ describe.each(kinds())('$name', ({ kind }) => {
     const responseFaults = isLongForm ? (['dropAnswer', 'cutAnswer'] as const) : (['dropAnswer'] as const)
     const endlessFaults = isLongForm ? (['dropAnswer', 'drop'] as const) : (['dropAnswer'] as const)
 
-    describe.each(responseFaults)('applied, but the answer is lost (%s)', (fault) => {
+    describe.each(responseFaults)('applied, but the response is lost (%s)', (fault) => {
       test.concurrent.each(operations)('$name', async ({ name, match, taints, run }) => {
         const { bootstrap } = cluster()
         const [role, group] = [freshName('doubt'), freshName('group')]
@@ -216,7 +216,7 @@ describe.each(kinds())('$name', ({ kind }) => {
       })
     })
 
-    describe.each(endlessFaults)('never answered until the lease runs out (%s)', (fault) => {
+    describe.each(endlessFaults)('without a response until the lease runs out (%s)', (fault) => {
       test.concurrent.each(operations)('$name', async ({ name, match, run }) => {
         const { bootstrap } = cluster()
         const [role, group] = [freshName('never'), freshName('group')]

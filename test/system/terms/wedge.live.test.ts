@@ -176,7 +176,7 @@ describe.each(kinds())('on $name, one record', ({ name: kindName, kind }) => {
       await send('first')
       const forged = { key: null, value: 'forged' }
       const offset = await forgeAs(bootstrap, idAndEpochOfLeader(leadership), guarded, forged, 1)
-      expect(await send('swallowed'), 'the broker answers with the place of the forgery').toBe(offset)
+      expect(await send('swallowed'), 'the broker responds with the place of the forgery').toBe(offset)
       await send('last')
       const { batches } = await batchesOf(clients.kafka, guarded)
       const records = batches.filter(({ control }) => control === undefined).flatMap((batch) => batch.records)

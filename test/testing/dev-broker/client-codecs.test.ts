@@ -1,6 +1,6 @@
 /**
  * This library's own codecs against the dev broker's, over its real connection: the cluster is asked what the library meant, and
- * the library is told what the cluster answered.
+ * the library is told what the cluster returned.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { systemRuntime } from '../../../src/base/runtime.js'
@@ -58,7 +58,7 @@ interface Exchange<A extends ApiName> {
   readonly request: ApiRequest<A>
   /** What the cluster is asked, where it is more than the request. */
   readonly asked?: object
-  /** What the cluster answers. */
+  /** What the cluster returns. */
   readonly responded: object
   /** What the library is told, where it is another thing. */
   readonly told?: object

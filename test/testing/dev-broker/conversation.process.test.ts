@@ -26,7 +26,7 @@ const noFeatures = respond({ errorCode: 0, apis: [], features: new Map() })
 const cleanUps: (() => unknown)[] = []
 const lines: string[] = []
 let broker: DevBroker<ScriptedServing>
-/** Replaced by a test that wants other answers. */
+/** Replaced by a test that wants other responses. */
 let script: Script
 
 beforeEach(async () => {
@@ -62,7 +62,7 @@ function request(api: ApiKeyName | number, version: number, body: Buffer, correl
   return framed(encodeRequest(typeof api === 'number' ? api : apiKeys[api], version, correlationId, 'rude', body))
 }
 
-/** A request that a well client sends, answered well. */
+/** A request that a well client sends, with a good response. */
 async function expectServed(): Promise<void> {
   const connection = await wire()
   const body = await connection.request('ApiVersions', 0, Buffer.alloc(0))
@@ -135,7 +135,7 @@ describe('a connection is closed, and the reason told,', () => {
     expect(lines.filter((line) => line.includes('a fault of the model'))).toHaveLength(1)
   })
 
-  test('when a Produce without an answer was refused', async () => {
+  test('when a Produce without a response was refused', async () => {
     script = ({ request: { api } }) =>
       api !== 'Produce'
         ? noFeatures
@@ -210,7 +210,7 @@ describe('a Produce', () => {
     ])
   })
 
-  test('with acks 0 has no answer, and the next request has its own', async () => {
+  test('with acks 0 has no response, and the next request has its own', async () => {
     script = ({ request: { api } }) => (api === 'Produce' ? respond({ topics: [taken] }) : noFeatures)
     const taken = {
       topic: 't',
@@ -235,7 +235,7 @@ describe('a Produce', () => {
 })
 
 describe('ApiVersions', () => {
-  test('of an unknown version is answered with 35 in the form of version 0, and the ranges', async () => {
+  test('of an unknown version gets 35 in the form of version 0, and the ranges', async () => {
     const connection = await wire()
     const reader = await connection.request('ApiVersions', 99, Buffer.from('whatever'))
     expect(reader.int16()).toBe(35)
@@ -255,7 +255,7 @@ describe('ApiVersions', () => {
 })
 
 describe('requests of one connection', () => {
-  test('are served one at a time, and answered in order', async () => {
+  test('are served one at a time, and get their responses in order', async () => {
     const settle: ((outcome: ServedOutcome) => void)[] = []
     script = () => new Promise((resolve) => settle.push(resolve))
     const socket = await dial()
@@ -285,7 +285,7 @@ describe('requests of one connection', () => {
     expect(waiting.destroyed).toBe(false)
   })
 
-  test('go on behind one that is never answered', async () => {
+  test('go on behind one that never gets a response', async () => {
     script = ({ request: { api } }) => (api === 'Metadata' ? { kind: 'silence' } : noFeatures)
     const socket = await dial()
     socket.write(Buffer.concat([request('Metadata', 1, anyMetadata, 1), request('ApiVersions', 0, nothing, 2)]))
@@ -313,8 +313,8 @@ describe('requests of one connection', () => {
 })
 
 describe('a client that does not read', () => {
-  test('is served no more, holds up nobody, and is answered when it reads', async () => {
-    // One answer is far more than what the sockets' own buffers take.
+  test('is served no more, holds up nobody, and gets its responses when it reads', async () => {
+    // One response is far more than what the sockets' own buffers take.
     const clusterId = 'x'.repeat(30_000)
     const topics = Array.from({ length: 800 }, (_, index) => ({
       errorCode: 0,

@@ -100,7 +100,7 @@ test('a leader that is deposed by an operator is told, and its write is refused'
   expect(await values(broker)).toEqual([])
 })
 
-test('an answer that the cluster loses is asked again, and the write is done once', async () => {
+test('a response that the cluster loses is asked again, and the write is done once', async () => {
   const broker = await start()
   const leadership = await member(broker, 'leader').acquire('controller')
   const rule = broker.cluster.rule({ api: 'Produce' }, { do: 'cutAnswer' })

@@ -1,6 +1,6 @@
 /**
  * Every version of every API that the dev broker announces, sent over a socket by hand: the cluster is asked what was meant, and
- * the answer says what the cluster answered, to its last byte.
+ * the response says what the cluster returned, to its last byte.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { servedApis } from '../../../src/testing/dev-broker/served-apis.js'

@@ -1,4 +1,4 @@
-/** How much a Fetch brings: whole batches within both limits, and the first one of the answer whatever its size. */
+/** How much a Fetch brings: whole batches within both limits, and the first one of the response whatever its size. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { decodeBatches } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { encodeStored } from '../../../src/testing/dev-broker/stored-batch.js'
@@ -82,11 +82,11 @@ async function counts(maxBytes: number, partitionMaxBytes: number): Promise<read
 test.each([
   ['no limit is met', 100, 100, [4, 4, 4]],
   ['a partition is limited', 100, 2, [2, 2, 2]],
-  ['the answer is limited', 6, 100, [4, 2, 0]],
+  ['the response is limited', 6, 100, [4, 2, 0]],
   ['both are', 5, 2, [2, 2, 1]],
   ['the limits are met exactly', 4, 4, [4, 0, 0]],
   ['the first batch is larger than a partition may bring', 100, 0.5, [1, 0, 0]],
-  ['the first batch is larger than the answer may be', 0.5, 100, [1, 0, 0]],
+  ['the first batch is larger than the response may be', 0.5, 100, [1, 0, 0]],
 ] as const)('%s', async (_case, batchesInAll, batchesEach, expected) => {
   expect(await counts(Math.floor(batchesInAll * oneBatch), Math.floor(batchesEach * oneBatch))).toEqual(expected)
 })

@@ -98,7 +98,7 @@ describe('the admin', () => {
 })
 
 describe('a producer', () => {
-  test('writes what is read back, compressed or not, with and without an answer', async () => {
+  test('writes what is read back, compressed or not, with and without a response', async () => {
     const topic = freshTopic(2)
     const producer = client().producer()
     await producer.connect()

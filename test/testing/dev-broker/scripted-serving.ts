@@ -1,5 +1,5 @@
 /**
- * A `ServingCluster` that answers by script and keeps what it was asked: what the wire is tested against, so that nothing of a
+ * A `ServingCluster` that responds by script and keeps what it was asked: what the wire is tested against, so that nothing of a
  * cluster's behaviour can hide a fault of the wire.
  */
 import type { Node } from '../../../src/kafka/requests/api-table.js'
@@ -76,7 +76,7 @@ export class ScriptedServing implements ServingCluster {
   }
 }
 
-/** The outcome of an answer. The script's author vouches that it is one of the API's. */
+/** The outcome of a response. The script's author vouches that it is one of the API's. */
 export function respond(response: object): ServedOutcome {
   return { kind: 'response', response: response as Extract<ServedOutcome, { kind: 'response' }>['response'] }
 }

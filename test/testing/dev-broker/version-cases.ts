@@ -32,7 +32,7 @@ const stored: StoredBatch = {
   records: [{ offset: 42n, key: Buffer.from('k'), value: null, headers: [], timestamp: 1_700_000_000_007n }],
 }
 
-/** One API: the body of a request, what the cluster is to be asked and answers, and what the answer is to say. */
+/** One API: the body of a request, what the cluster is to be asked and returns, and what the response is to say. */
 interface Case {
   readonly api: ApiKeyName
   readonly request: (body: BodyWriter, version: number) => void

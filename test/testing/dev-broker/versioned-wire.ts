@@ -1,4 +1,4 @@
-/** Bodies of requests and answers by hand, in either of Kafka's encodings: shares nothing with the codecs that it tests. */
+/** Bodies of requests and responses by hand, in either of Kafka's encodings: shares nothing with the codecs that it tests. */
 import { isFlexible, WireReader, WireWriter } from '../../support/wire.js'
 
 /** Writes a body of an API's version. */

@@ -13,7 +13,7 @@ function kindOf(error: unknown): string {
   return error instanceof RequestFailure ? error.kind : String(error)
 }
 
-/** What comes of a request to the broker: its code, or why there is no answer. */
+/** What comes of a request to the broker: its code, or why there is no response. */
 function ask(client: ContractClient, node: Node): Promise<string | number> {
   return client.send(node, { api: 'ApiVersions' }).then(({ errorCode }) => errorCode, kindOf)
 }
@@ -67,7 +67,7 @@ test('a broker that comes back before it was missed has lost its session all the
   expect(cluster.isAlive(1)).toBe(true)
 })
 
-test('a broker that is paused answers nothing until it is resumed, and is missed meanwhile', async () => {
+test('a broker that is paused does not respond until it is resumed, and is missed meanwhile', async () => {
   const { clock, cluster, client } = modelOf({ brokers: 3 })
   cluster.createTopic(topic)
   const leader = await clock.settle(client.leader(topic))

@@ -66,7 +66,7 @@ test('a move of the coordinator keeps the state that was on its way or loses it,
   expect([...outcomes].toSorted()).toEqual([0, 1])
 })
 
-test('a coordinator that takes over answers 14 while it loads, then goes on with what was decided', async () => {
+test('a coordinator that takes over responds with 14 while it loads, then goes on with what was decided', async () => {
   const timings = { markerMs: () => 50, loadMs: () => 100 }
   const { clock, cluster, client } = modelOf({ brokers: 3, timings })
   cluster.createTopic(topic)

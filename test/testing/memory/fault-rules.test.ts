@@ -41,7 +41,7 @@ test.each([
   expect(await under(fault)).toEqual(expected)
 })
 
-test('a delayed request is applied when it arrives, a delayed answer before', async () => {
+test('a delayed request is applied when it arrives, a delayed response before', async () => {
   const { clock, cluster, client } = modelOf()
   cluster.createTopic(topic)
   await clock.settle(client.leader(topic))
@@ -99,7 +99,7 @@ test.each([
   expect(() => cluster.rule(match as object, fault as never)).toThrow(words)
 })
 
-test('every API has an answer that is a code', async () => {
+test('every API has a response that is a code', async () => {
   const { clock, cluster, client } = modelOf()
   cluster.createTopic(topic)
   const idAndEpoch = await clock.settle(client.bumped('id'))

@@ -68,7 +68,7 @@ test('a link that is silent tells nobody: requests time out, and arrive when it 
   expect(await clock.settle(ask(node))).toBe(0)
 })
 
-test('an answer that is held up comes late, and only to a connection that still waits', async () => {
+test('a response that is held up comes late, and only to a connection that still waits', async () => {
   const { clock, cluster, link, node, within, ask, produce } = start()
   expect(await clock.settle(ask(node))).toBe(0)
   cluster.pauseBroker(1)
@@ -100,7 +100,7 @@ test('a timeout resets its channel first, and other channels go on', async () =>
   const behind = ask(node, 'work', within(100))
   await clock.advance(50)
   expect(await withoutResponse).toEqual(['timeout', true])
-  // It was written behind the one without an answer, so it goes with the connection.
+  // It was written behind the one without a response, so it goes with the connection.
   expect(await behind).toEqual(['closed', true])
   cluster.resumeBroker(1)
   expect(await clock.settle(beside)).toBe(0)
@@ -141,7 +141,7 @@ test('a request that asks for an idle channel is refused in the same tick where 
   expect(await clock.settle(idle())).toBe(0)
 })
 
-test('requests of a channel are answered in order, a deadline that has passed sends nothing, and a reset ends all', async () => {
+test('requests of a channel get their responses in order, a deadline that has passed sends nothing, and a reset ends all', async () => {
   const { clock, cluster, connection, node, within, ask, produce } = start()
   const order: number[] = []
   cluster.rule({ api: 'ApiVersions' }, { do: 'delay', ms: 50 })
@@ -158,7 +158,7 @@ test('requests of a channel are answered in order, a deadline that has passed se
   expect(await clock.settle(ask(node))).toBe(0)
 })
 
-test('a connection that was closed answers nobody', async () => {
+test('a connection that was closed responds to nobody', async () => {
   const { clock, connection, node, ask } = start()
   const waiting = ask(node)
   connection.close()
@@ -178,7 +178,7 @@ test('a seed is the next broker of the list after each failure', async () => {
   expect(await clock.settle(ask('seed'))).toBe(0)
 })
 
-test('a poll that is far behind its log lets other timers run, and one that is near is answered at once', async () => {
+test('a poll that is far behind its log lets other timers run, and one that is near gets its response at once', async () => {
   const { clock, cluster, connection, node, within } = start()
   const record = { key: null, value: Buffer.from('x'), headers: [], timestamp: 0n }
   for (const length of [1, 10_000, 1]) cluster.append('topic', 0, { records: Array.from({ length }, () => record) })

@@ -76,9 +76,9 @@ describeWithOwnKafka('one node', oneNode, (cluster) => {
           .array(['message.max.bytes'], (names, name) => names.string(name)),
       )
       .boolean(false)
-    const answer = await connection.request('DescribeConfigs', 1, body.toBuffer())
-    answer.int32()
-    const values = answer.array((reader) => {
+    const response = await connection.request('DescribeConfigs', 1, body.toBuffer())
+    response.int32()
+    const values = response.array((reader) => {
       expect(reader.int16()).toBe(0)
       reader.string()
       reader.int8()
@@ -107,21 +107,21 @@ describeWithOwnKafka('one node', oneNode, (cluster) => {
     await expect(client('guess').admin().connect()).rejects.toThrow('authentication')
   })
 
-  test('is silent while paused and answers what it was asked meanwhile when resumed', async () => {
+  test('is silent while paused and responds to what it was asked meanwhile when resumed', async () => {
     const node = cluster().nodes[0]
     expect(node).toBeDefined()
     if (node === undefined) return
     const connection = await WireConnection.open(`127.0.0.1:${node.port}`)
     await node.pause()
     let answered = false
-    const answer = connection.request('ApiVersions', 0, Buffer.alloc(0)).then((reader) => {
+    const response = connection.request('ApiVersions', 0, Buffer.alloc(0)).then((reader) => {
       answered = true
       return reader.int16()
     })
     const accepted = await WireConnection.open(`127.0.0.1:${node.port}`)
     expect(answered).toBe(false)
     await node.resume()
-    expect(await answer).toBe(0)
+    expect(await response).toBe(0)
     accepted.close()
     connection.close()
   })

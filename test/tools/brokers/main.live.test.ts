@@ -27,7 +27,7 @@ async function run(...args: readonly string[]): Promise<{ code: number; said: st
   return { code, said }
 }
 
-/** Starts a cluster and answers its only address. */
+/** Starts a cluster and returns its only address. */
 async function startOne(): Promise<{ child: ChildProcess; address: string }> {
   const child = start('--nodes', '1', '--transaction-version', '0')
   if (child.stdout === null) throw new Error('no standard output')

@@ -11,7 +11,7 @@ useCluster(withOrders)
 
 const partition = rolePartition(parseRole('billing'), 16)
 
-/** A client that gets one batch in each answer. Before each Fetch of the topic, `meanwhile` runs. */
+/** A client that gets one batch in each response. Before each Fetch of the topic, `meanwhile` runs. */
 function slowReader(topic: string, meanwhile: () => Promise<void>): CoordinationClient {
   const kafka = interposed(
     cluster,

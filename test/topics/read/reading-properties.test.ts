@@ -1,6 +1,6 @@
 /**
  * Markers and the tailer against a small reader of their own kind, on random logs: interleaved producers, aborted and hanging
- * transactions, holes, emptied batches, orphans; served in random pieces by a broker that errs, answers nothing and takes its high
+ * transactions, holes, emptied batches, orphans; served in random pieces by a broker that errs, returns nothing and takes its high
  * watermark back. A failure prints its seed.
  */
 import { ok, strictEqual } from 'node:assert'

@@ -1,4 +1,4 @@
-/** When a topic is taken for another one: by answers that agree over a while, never by one that nobody confirmed. */
+/** When a topic is taken for another one: by responses that agree over a while, never by one that nobody confirmed. */
 import { expect, test } from 'vitest'
 import { TopicIdentityCheck } from '../../../src/topics/read/topic-identity.js'
 import { metadataOf, topicOf, world } from '../../kafka/requests/support.js'

@@ -228,7 +228,7 @@ describe('a transaction that fails', () => {
 
   test('with lost EndTxn responses is decided by what the log shows', async () => {
     const one = await join('one')
-    // The broker commits, and no answer arrives while the lease lasts.
+    // The broker commits, and no response arrives while the lease lasts.
     cluster.rule({ api: 'EndTxn', times: 100 }, { do: 'dropAnswer' })
     expect(await clock.settle(one.claim(acme, soon(60_000)))).toMatchObject({ kind: 'won' })
     await clock.advance(60_000)

@@ -82,7 +82,7 @@ export function say(event: string, fields: object = {}): void {
   console.log(JSON.stringify({ event, ...fields }))
 }
 
-/** Carries out each command `{ do: NAME }` of the test, and answers with its result. */
+/** Carries out each command `{ do: NAME }` of the test, and responds with its result. */
 export function obey(commands: Readonly<Record<string, (argument: never) => unknown>>): void {
   const answer = async (line: string): Promise<void> => {
     const command = JSON.parse(line)

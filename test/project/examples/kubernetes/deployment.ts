@@ -61,7 +61,7 @@ export class Pod {
     expect(this.isReady, program.output).toBe(true)
   }
 
-  /** Resolves when the pod has answered its liveness probe, and then as often as makes any probe fail. */
+  /** Resolves when the pod has responded to its liveness probe, and then as often as makes any probe fail. */
   async untilProbed(): Promise<void> {
     const { livenessProbe, readinessProbe } = this.#container
     await eventually(() => this.#passes(livenessProbe))

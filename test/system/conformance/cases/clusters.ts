@@ -72,7 +72,7 @@ export const clusterCases: readonly ContractCase[] = [
       expect(await codeOf(freshName('replicas'), 1, 0)).toBe(38)
       expect(await codeOf(freshName('default'), -1, -1)).toBe(0)
       expect(await codeOf('__consumer_offsets', 1, 1)).toBe(36)
-      // Older brokers answer 29, or make the topic.
+      // Older brokers respond with 29, or make the topic.
       if (!isBefore(client.target.facts, 3.9)) expect(await codeOf('__cluster_metadata', 1, 1)).toBe(42)
       // A name that differs in . and _ alone would share its metrics.
       const dotted = `${freshName('with')}.dot`

@@ -86,7 +86,7 @@ export const bumpCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'answers 51 to an epoch bump over an open transaction until its abort marker is there, then two epochs on',
+    name: 'responds with 51 to an epoch bump over an open transaction until its abort marker is there, then two epochs on',
     body: async (client) => {
       const id = freshName('id')
       const topic = await client.topic()
@@ -159,7 +159,7 @@ export const bumpCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'answers a repeated compare-and-swap alike where the epoch was exhausted between',
+    name: 'responds alike to a repeated compare-and-swap where the epoch was exhausted between',
     where: ({ ages, kafka }) => ages && kafka === undefined,
     body: async (client) => {
       const id = freshName('id')

@@ -126,7 +126,7 @@ export const fencingCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'answers 49 for an id that it does not know, and initializes it anew',
+    name: 'responds with 49 for an id that it does not know, and initializes it anew',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       // One that another id has, so that nothing of it can be guessed from its number.
@@ -139,7 +139,7 @@ export const fencingCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'fences a later epoch, answers 49 to another producer id and 42 without a transactional id',
+    name: 'fences a later epoch, responds with 49 to another producer id and 42 without a transactional id',
     body: async (client) => {
       const [id, topic, group] = [freshName('id'), await client.topic(), freshName('group')]
       const idAndEpoch = await client.bumped(id)

@@ -12,7 +12,7 @@ import { type ContractCase, hasThreeBrokers, isBefore } from './case.js'
 const shortestSessionMs = 6_000
 /** Waited out by those that go on without a member. Whoever is to stay has to ask within it, however busy the machine is. */
 const timeout = { rebalanceTimeoutMs: 3_000 }
-/** Of 'consumer' Kafka reads what members say of themselves, and leaves a JoinGroup unanswered for ever that says nonsense (4.1.2). */
+/** Of 'consumer' Kafka reads what members say of themselves, and leaves a JoinGroup without a response for ever that says nonsense (4.1.2). */
 const protocolOfAll = 'conformance'
 /** JoinGroup from this version on gives a newcomer its id before it is let in. */
 const idFirst = 4
@@ -43,7 +43,7 @@ class GroupMember {
     return { groupId: this.groupId, generationId: this.generationId, memberId: this.memberId }
   }
 
-  /** JoinGroup, once; what it answers is what the member is from then on. */
+  /** JoinGroup, once; its response is what the member is from then on. */
   async join(
     options: {
       readonly version?: number
@@ -77,7 +77,7 @@ class GroupMember {
     return await this.join(options)
   }
 
-  /** SyncGroup; answers the code, or what this member has to do. */
+  /** SyncGroup; returns the code, or what this member has to do. */
   async sync(assignments: Readonly<Record<string, string>> = {}): Promise<number | string> {
     const { errorCode, assignment } = await this.#client.ask(
       this.#node,
@@ -350,7 +350,7 @@ export const groupCases: readonly ContractCase[] = [
       const topic = await client.topic()
       const [member, stranger] = await settledMember(client)
       await member.leave()
-      // Kafka 3.0 answers 25 to a member id that it does not know.
+      // Kafka 3.0 responds with 25 to a member id that it does not know.
       stranger.memberId = isBefore(client.target.facts, 3.7) ? '' : 'nobody'
       expect(await stranger.commit(topic, 1n)).toBe(0)
       const node = await client.coordinator(member.groupId, 'group')

@@ -1,4 +1,4 @@
-/** What the library makes of these answers: `send` with records of several topics and consumer offsets, all or nothing (I9, unknown outcome). */
+/** What the library makes of these responses: `send` with records of several topics and consumer offsets, all or nothing (I9, unknown outcome). */
 import { expect } from 'vitest'
 import type { GuardedOffsets, GuardedRecord, Leadership } from '../../../../src/index.js'
 import { CoordinationClient } from '../../../../src/index.js'
@@ -10,7 +10,7 @@ import { freshName } from '../../../support/kafka-suites.js'
 import type { ContractClient } from '../client.js'
 import { type ContractCase, isBefore } from './case.js'
 
-/** Calls `applied` when a commit was applied, and loses the answer. */
+/** Calls `applied` when a commit was applied, and loses the response. */
 class LossyConnection extends ForwardingConnection {
   applied: (() => Promise<unknown>) | undefined
 
@@ -25,7 +25,7 @@ class LossyConnection extends ForwardingConnection {
     if (applied === undefined || request.api !== 'EndTxn') return response
     this.applied = undefined
     await applied()
-    throw new RequestFailure('timeout', 'the answer was lost', { written: true })
+    throw new RequestFailure('timeout', 'the response was lost', { written: true })
   }
 }
 
@@ -177,11 +177,11 @@ export const guardedSendCases: readonly ContractCase[] = [
       }),
   },
   {
-    name: 'has committed records and offsets, or neither, where the answer to a commit was lost',
+    name: 'has committed records and offsets, or neither, where the response to a commit was lost',
     body: (client) =>
       lead(client, async (scene) => {
         const { leadership, connection, commands, offset } = scene
-        // The next answer is a refusal of the token, which tells nothing of the first.
+        // The next response is a refusal of the token, which tells nothing of the first.
         connection.applied = () => client.bumped(leadership.role)
         const sent = leadership.send(record(commands, 'unknown'), offset('1'))
         await expect(sent).rejects.toMatchObject({ code: 'COMMIT_UNKNOWN' })

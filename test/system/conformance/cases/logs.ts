@@ -162,7 +162,7 @@ export const logCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'answers 3 for what is not there, on each request for a partition',
+    name: 'responds with 3 for what is not there, on each request for a partition',
     body: async (client) => {
       const known = await client.topic()
       const node = await client.leader(known)
@@ -177,7 +177,7 @@ export const logCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'answers a Fetch at the end with nothing, and beyond it with 1',
+    name: 'responds to a Fetch at the end with nothing, and beyond it with 1',
     body: async (client) => {
       const topic = await client.topic()
       await client.produce(topic, ['one'])
@@ -204,7 +204,7 @@ export const logCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'answers a Fetch within a batch with the whole batch, and a batch that is too big alone',
+    name: 'responds to a Fetch within a batch with the whole batch, and a batch that is too big alone',
     body: async (client) => {
       const topic = await client.topic()
       const long = 'x'.repeat(1_000)
@@ -218,7 +218,7 @@ export const logCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'holds a Fetch at the end until something is appended, a marker too, and answers it at its time else',
+    name: 'holds a Fetch at the end until something is appended, a marker too, and responds to it at its time else',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       const { runtime } = client.target
@@ -247,7 +247,7 @@ export const logCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'begins a log anew above what is deleted, and answers 1 below',
+    name: 'begins a log anew above what is deleted, and responds with 1 below',
     body: async (client) => {
       const topic = await client.topic()
       await client.produce(topic, ['one'])

@@ -6,7 +6,7 @@ import { type ContractCase, verifiesRecords } from './case.js'
 
 const rememberedBatches = 5
 
-/** Produces within a transaction, and answers code and offset. */
+/** Produces within a transaction, and returns code and offset. */
 async function put(
   client: ContractClient,
   at: { readonly id: string; readonly idAndEpoch: ProducerIdAndEpoch; readonly topic: string },
@@ -21,7 +21,7 @@ async function put(
 
 export const sequenceCases: readonly ContractCase[] = [
   {
-    name: 'answers a repeated batch with the offset that it has, and appends nothing',
+    name: 'responds to a repeated batch with the offset that it has, and appends nothing',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       const idAndEpoch = await client.bumped(id)

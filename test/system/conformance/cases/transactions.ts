@@ -62,7 +62,7 @@ export const transactionCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'answers a repeated end alike, and the other end with 48, once the transaction is complete',
+    name: 'responds to a repeated end alike, and the other end with 48, once the transaction is complete',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       const idAndEpoch = await client.bumped(id)
@@ -76,7 +76,7 @@ export const transactionCases: readonly ContractCase[] = [
     },
   },
   {
-    name: 'answers a repeated end with 51 or 0 while it is in flight, and the other end with 48 or 51',
+    name: 'responds to a repeated end with 51 or 0 while it is in flight, and the other end with 48 or 51',
     body: async (client) => {
       const [id, topic] = [freshName('id'), await client.topic()]
       const idAndEpoch = await client.bumped(id)
@@ -383,7 +383,7 @@ export const transactionCases: readonly ContractCase[] = [
           groupId: group,
           topics: [{ topic, partitions }],
         })
-        // Kafka 3 answers in any order.
+        // Kafka 3 responds in any order.
         const responses = only(topics).partitions.toSorted((a, b) => a.partition - b.partition)
         return responses.map(({ errorCode }) => errorCode)
       }

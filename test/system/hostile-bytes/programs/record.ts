@@ -1,4 +1,4 @@
-/** Writes `recorded.tsv`: an answer to each request and a batch in each codec. `KAFKA_BROKERS` names one real broker that is still empty. */
+/** Writes `recorded.tsv`: a response to each request and a batch in each codec. `KAFKA_BROKERS` names one real broker that is still empty. */
 import { writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { Kafka, logLevel } from 'kafkajs'
@@ -26,9 +26,9 @@ const connection = openKafkaConnection({ kafka: tapped, runtime: systemRuntime }
 
 async function ask<A extends ApiName>(api: A, fields: Omit<ApiRequest<A>, 'api'>): Promise<ApiResponse<A>> {
   const request = { api, ...fields } as ApiRequest<A> & { api: A }
-  const answer = await connection.request<A>('seed', 'work', request, { expiresAt: performance.now() + 60_000 })
+  const response = await connection.request<A>('seed', 'work', request, { expiresAt: performance.now() + 60_000 })
   samples.set(api, lastPayload)
-  return answer
+  return response
 }
 
 const timeoutMs = 60_000
@@ -75,7 +75,7 @@ for (const name of codecNames) {
   const { topics } = await ask('FetchCommitted', { ...sizes, topics: [{ topic: name, partitions }] })
   const [data, marker] = topics[0]?.partitions[0]?.batches ?? []
   if (data === undefined || marker === undefined) throw new Error(`topic ${name} lacks its batch or its marker`)
-  // Three empty lists of tags end the answer.
+  // Three empty lists of tags end the response.
   const batches = lastPayload.subarray(-3 - marker.bytes - data.bytes, -3)
   samples.set(name, batches.subarray(0, data.bytes)).set('marker', batches.subarray(data.bytes))
 }

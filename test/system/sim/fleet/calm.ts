@@ -257,7 +257,7 @@ async function sharesEvenly(world: FleetWorld): Promise<boolean> {
   return (await undoesRequests(world)) && isSharedEvenly(world)
 }
 
-/** It awaits no answer, because an entity whose `finish` hangs gives none. */
+/** It awaits no result, because an entity whose `finish` hangs gives none. */
 async function touchesAll(world: FleetWorld): Promise<boolean> {
   void askAll(world, async (life, entity) => {
     const answer = await life.open(entity)

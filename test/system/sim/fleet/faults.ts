@@ -59,7 +59,7 @@ const storm: Fault = (world, ms) => {
   }
 }
 
-/** Answers are lost after the request was applied, or requests before it. */
+/** Responses are lost after the request was applied, or requests before it. */
 const unanswered: Fault = (world) => {
   const api = oneOf(world, ['EndTxn', 'EndTxn', 'Produce', 'AddPartitionsToTxn', 'InitProducerId'] as const)
   const fault = oneOf(world, [{ do: 'dropAnswer' }, { do: 'cutAnswer' }, { do: 'drop' }, { do: 'cut' }] as const)
@@ -224,7 +224,7 @@ export function refuseInquiries(world: FleetWorld): Rule {
   return world.cluster.rule({ when, times: 1_000 }, { do: 'answer', errorCode: topicAuthorizationFailed })
 }
 
-/** The commit of an update is never answered, and its member may not read the outcome. So the entity's term goes on in doubt. */
+/** The commit of an update never gets a response, and its member may not read the outcome. So the entity's term goes on in doubt. */
 const unreadableOutcome: Fault = (world) => {
   let writer: { readonly producerId: bigint; readonly producerEpoch: number } | undefined
   const isOfWriter = ({ request }: ArrivedRequest): boolean => {

@@ -1,4 +1,4 @@
-/** The calls of a fleet's users and their answers, which the checkers hold against the logs. */
+/** The calls of a fleet's users and their results, which the checkers hold against the logs. */
 import type { LastTerm } from '../../../../src/fleet/index.js'
 import type { LifecycleHistory } from './lifecycle/history.js'
 import type { MessageHistory } from './messages/history.js'

@@ -49,7 +49,7 @@ export class FleetLife {
   readonly isDeaf: boolean
   /** As one of release 0.4.0, the member neither reads nor writes watermarks, and its `forget` leaves named timers. */
   readonly isOld: boolean
-  /** Calls of the API that have no answer yet. */
+  /** Calls of the API that have no result yet. */
   readonly unsettled: Set<{ readonly subcommand: string }> = new Set()
   /** The calls of `leave` that have not ended. */
   leaves = 0

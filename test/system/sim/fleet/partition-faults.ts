@@ -89,7 +89,7 @@ const asleepInErasure: Fault = (world) => {
 }
 
 /**
- * Commits of state lose their answers, and their repeats are refused as fenced. So updates end with `COMMIT_UNKNOWN` within a
+ * Commits of state lose their responses, and their repeats are refused as fenced. So updates end with `COMMIT_UNKNOWN` within a
  * few ms, and their entities are loaded again before the index has that commit.
  */
 const quickDoubts: Fault = (world) => {

@@ -283,7 +283,7 @@ export class FleetWorld {
     violations: [],
   }
   readonly lives: FleetLife[] = []
-  /** The requests that a broker has and has not answered, with their senders. */
+  /** The requests that a broker has and has not responded to, with their senders. */
   readonly openRequests: Map<ServedRequest, SimulatedProcess> = new Map()
   readonly story: string[] = []
   /** The faults are over. */

@@ -112,9 +112,9 @@ test('a former leader does not depose a successor whose lease it has not read ye
       } else if (/cut off|standby mints/.test(phase) && /Txn|InitProducerId|DescribeTransactions/.test(api)) {
         return fail()
       }
-      const answer = await send()
+      const response = await send()
       if (phase === 'old reads late' && api === 'Fetch') await sleep(clock, 150)
-      return answer
+      return response
     },
     async (api, send) => {
       if (phase === 'cut off' && api === 'InitProducerId') {
