@@ -32,7 +32,7 @@ import type { TransactionLookup } from '../kafka/requests/epoch-bump.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
 import { formerCountOf } from './former-partition-count.js'
 import type { SettledRecord } from './read/markers.js'
-import type { EndReached, PartitionReader } from './read/tailed-partition.js'
+import type { EndReached, PartitionReader } from './read/partition-reader.js'
 import type { Tailer } from './read/tailer.js'
 
 interface PartitionFold {

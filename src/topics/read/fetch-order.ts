@@ -11,9 +11,9 @@ import type { FetchTarget } from './long-poll.js'
 const firstReadsEvery = 4
 
 export function inFetchOrder(targets: readonly FetchTarget[], round: number): readonly FetchTarget[] {
-  const current = targets.filter(({ tailed }) => tailed.reading === undefined)
+  const current = targets.filter(({ tailed }) => !tailed.catchUp.isRunning)
   if (current.length === targets.length) return rotated(current, round)
-  const reading = targets.filter(({ tailed }) => tailed.reading !== undefined).sort(byUrgency)
+  const reading = targets.filter(({ tailed }) => tailed.catchUp.isRunning).sort(byUrgency)
   // Ignore the rounds of first reads. Otherwise some partitions would never be at the front.
   const others = rotated(current, round - Math.floor(round / firstReadsEvery))
   return round % firstReadsEvery === 0 ? [...reading, ...others] : [...others, ...reading]
@@ -32,5 +32,5 @@ function rankOf({ tailed: { waiters, reader } }: FetchTarget): number {
 }
 
 function offsetsLeft({ tailed, position }: FetchTarget): number {
-  return Number((tailed.reading?.end ?? position) - position)
+  return Number((tailed.catchUp.end ?? position) - position)
 }

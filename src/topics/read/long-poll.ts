@@ -80,7 +80,7 @@ export class LongPoll {
           partition: tailed.partition,
           currentLeaderEpoch: leaderEpoch,
           offset: position,
-          lastFetchedEpoch: tailed.lastFetchedEpoch,
+          lastFetchedEpoch: tailed.cursor.lastFetchedEpoch,
           ...(needs && { needs }),
         })),
       },

@@ -1,180 +1,241 @@
-/** What the follower knows of one partition, and the rules that decide how far the partition has been read. */
-import { type CoordinationError, retriableError, withBrokerAdvice } from '../../base/errors.js'
-import { staleReplicaRunbook } from '../../base/retention.js'
-import type { Instant } from '../../base/runtime.js'
-import type { Waiting } from '../../kafka/requests/deadline.js'
-import type { Landmark } from '../../kafka/requests/log-landmark.js'
-import type { PartitionLeader } from '../../kafka/requests/metadata.js'
-import type { SharedRequests } from '../../kafka/requests/shared-requests.js'
-import type { ClearedBits } from './cleared-bits.js'
-import type { FirstRead } from './first-reads.js'
-import type { OpenTransactions, SettledRecord } from './markers.js'
+/**
+ * One partition of a tailer. It turns the partition's Fetch responses into calls of its reader, and decides when the
+ * partition has caught up or must be read again. `tailer.ts` sends the requests.
+ */
+import type { CoordinationError } from '../../base/errors.js'
+import type { ApiResponse } from '../../kafka/requests/api-table.js'
+import type { TopicPartition } from '../../kafka/requests/at-leader.js'
+import type { Cluster } from '../../kafka/requests/cluster.js'
+import type { Deadline } from '../../kafka/requests/deadline.js'
+import type { FetchedBatch } from '../../kafka/requests/record-types.js'
+import { SharedRequests } from '../../kafka/requests/shared-requests.js'
+import { codecError } from '../../kafka/requests/topic.js'
+import { CatchUp, maxSlowReads } from './catch-up.js'
+import { ClearedBits } from './cleared-bits.js'
+import { EndWaiters, type ReadGoal } from './end-waiters.js'
+import { bytesOf } from './fetch-size.js'
+import type { FirstReads } from './first-reads.js'
+import { LeaderLink } from './leader-link.js'
+import { abortedBy, copyOpenBatches, oldestOpenOffset, type SettledRecord } from './markers.js'
+import type { PartitionReader } from './partition-reader.js'
+import { ReadCursor } from './read-cursor.js'
+import { ReadFreshness } from './read-freshness.js'
+import {
+  emptyMarkerWarning,
+  missingMarkerError,
+  slowReadsError,
+  slowReadWarning,
+  unreachedError,
+} from './tail-errors.js'
 
-/** Receives what happens in a followed partition, synchronously and in log order. */
-export interface PartitionReader {
-  /** The partition is read from its earliest offset: what was known of it is uncertain until `caughtUp`. */
-  started(): void
-  /**
-   * Records in the order in which they settled; nothing below `settledBelow` can still settle. If the follower has
-   * `needs`, the reader must copy the bytes that it keeps, because the next response overwrites them.
-   */
-  records(records: readonly SettledRecord[], settledBelow: bigint): void
-  /** Records whose transaction was aborted. They can come before the `records` of earlier markers. */
-  aborted?(records: readonly SettledRecord[]): void
-  /** The replica may be stale: only an empty marker follows the transaction that begins at this offset. */
-  missedMarker?(offset: bigint): void
-  /** Whether all replicas of the partition are in sync, by each periodic check of the topic that shows a leader. */
-  replicasChecked?(areInSync: boolean): void
-  /** The read has reached the end of the partition, which was asked for after `started`. */
-  caughtUp(): void
-  /**
-   * The topic is no longer the one that was read, or cannot be read here. The follower has stopped; `error` is `TOPIC`.
-   */
-  topicChanged(error: CoordinationError): void
-  /** Bytes of a batch could not be read. */
-  undecodable(offset: bigint, reason: string): void
-  /** Whether records may come `restMs` later, so that several of them share a Fetch. Default: they may not. */
-  mayLag?(): boolean
-  /** Of the first reads that nobody waits for, that of the lowest rank is completed first. Default: 0. */
-  rank?(): number
+type PartitionResponse = ApiResponse<'Fetch'>['partitions'][number]
+
+export interface PartitionOptions {
+  readonly topic: string
+  /** A partition that is silent or lags for longer than this may have missed tombstones, and is read again. */
+  readonly longestSilenceMs: number
+  readonly firstReads?: FirstReads
+  readonly warn?: (message: string) => void
+  /** For a warning that must be seen even without a logger. */
+  readonly alert?: (message: string) => void
 }
 
-/** A proof that the partition was read to an end. */
-export interface EndReached {
-  readonly end: bigint
-  /** Monotonic instant at which the ListOffsets that named the end was sent. */
-  readonly askedAt: number
-}
-
-export interface EndWaiter {
-  /** Undefined = the end of the read from earliest, which is not known yet. */
-  readonly end: EndReached | undefined
-  /** Waits also for the marker that decides what this producer wrote below the end. */
-  readonly producerId: bigint | undefined
-  readonly wait: Waiting<EndReached>
-}
-
-/** A read from the earliest offset, until it has reached the end that was asked for on its way. */
-export interface ReadFromEarliest {
-  /** No record of this read was fetched before this instant. */
-  startedAt: Instant
-  hasBatches: boolean
-  /** Monotonic instant at which its end was asked for. */
-  endAskedAt: number | undefined
-  end: bigint | undefined
-  progress: FirstRead | undefined
-}
-
-export interface TailedPartition {
-  readonly partition: number
-  readonly reader: PartitionReader
-  /** The broker whose poll the partition is in; undefined while it is looked up. */
-  leader: PartitionLeader | undefined
-  /** The broker that has sent all batches from the offset `from` on. */
-  source: { readonly broker: number; readonly from: bigint } | undefined
-  /** The next offset to be read; undefined while a read from earliest looks for its first. */
-  position: bigint | undefined
-  /** Where the log was read to before the current read from earliest began. */
-  readBefore: bigint | undefined
-  /** The read from earliest that is in progress; undefined once it has caught up. */
-  reading: ReadFromEarliest | undefined
-  /** How many reads from earliest in a row have taken too long, and how many of those had no error. */
-  slowReads: { readonly all: number; readonly errorFree: number }
-  lastFetchedEpoch: number
-  landmark: Landmark | undefined
-  /** No batch has been taken since the partition was placed, or since a long gap between two answers. */
-  isAfterBreak: boolean
-  open: OpenTransactions
-  clearedBits: ClearedBits
-  /** The records that have replaced those in the holes so far lie below this offset. */
-  holesEnd: bigint
-  /** All records that the log had at this instant were read. */
-  readAsOf: Instant
-  /** A high watermark that was not reached yet, and when it was received. */
-  milestone: { readonly end: bigint; readonly at: Instant } | undefined
-  lastResponseAt: Instant
-  lastErrorAt: number | undefined
-  lastError: string | undefined
-  attempts: number
-  assigning: boolean
-  readonly waiters: Set<EndWaiter>
-  readonly ends: SharedRequests<AskedEnd>
-}
-
+/** The result of one ListOffsets request for the end offset. */
 export interface AskedEnd {
   /** Undefined after a failure. */
   readonly end: bigint | undefined
   readonly askedAt: number
-  /** The position at that instant. */
+  /** The partition's position when the request was sent. */
   readonly readBefore: bigint | undefined
 }
 
-/** A reader that gets answers can still fall so far behind that the cleaner removes tombstones in front of it. */
-export function trackHighWatermark(tailed: TailedPartition, end: bigint): void {
-  const { position, milestone, lastResponseAt } = tailed
-  if (position === undefined) return
-  if (position >= end) {
-    tailed.readAsOf = lastResponseAt
-    tailed.milestone = undefined
-    tailed.clearedBits.forgetSuspects()
-  } else if (milestone === undefined || position >= milestone.end) {
-    tailed.readAsOf = milestone?.at ?? tailed.readAsOf
-    tailed.milestone = { end, at: lastResponseAt }
+/** What a partition asks of its tailer. */
+export interface PartitionHost {
+  askEnd(tailed: TailedPartition, deadline: Deadline): Promise<AskedEnd>
+  /** Ends the pause before the partition's next Fetch. */
+  endRest(tailed: TailedPartition): void
+  /** Looks up the partition's leader again, and its offsets if it has no position. */
+  reassign(tailed: TailedPartition): void
+  /** Stops the whole tailer. */
+  stop(error: CoordinationError): void
+}
+
+export class TailedPartition implements TopicPartition {
+  readonly topic: string
+  readonly partition: number
+  readonly reader: PartitionReader
+  readonly link: LeaderLink = new LeaderLink()
+  readonly cursor: ReadCursor = new ReadCursor((batch) => this.#reportLosses(batch))
+  readonly catchUp: CatchUp
+  readonly freshness: ReadFreshness
+  readonly waiters: EndWaiters
+  /** Lets concurrent callers share one request for the end offset. */
+  readonly ends: SharedRequests<AskedEnd>
+  /** When a request for the partition last failed, in monotonic ms. */
+  lastErrorAt: number | undefined
+  /** What has gone wrong since the last good Fetch response. The error of a timeout quotes it. */
+  lastError: string | undefined
+  readonly #cluster: Cluster
+  readonly #options: PartitionOptions
+  readonly #host: PartitionHost
+  #clearedBits: ClearedBits
+
+  constructor(
+    cluster: Cluster,
+    options: PartitionOptions,
+    host: PartitionHost,
+    partition: number,
+    reader: PartitionReader,
+  ) {
+    const { runtime } = cluster
+    this.topic = options.topic
+    this.partition = partition
+    this.reader = reader
+    this.#cluster = cluster
+    this.#options = options
+    this.#host = host
+    this.#clearedBits = new ClearedBits(cluster, this)
+    this.catchUp = new CatchUp(runtime, options.longestSilenceMs)
+    this.freshness = new ReadFreshness(runtime)
+    this.ends = new SharedRequests(runtime, (_, deadline) => host.askEnd(this, deadline))
+    this.waiters = new EndWaiters(runtime, {
+      hasReached: (end, producerId) => this.#hasReached(end, producerId),
+      timeoutError: (goal) => this.#missingMarkerError(goal) ?? this.unreachedError(goal.end?.end),
+      onWait: () => host.endRest(this),
+    })
   }
-}
 
-/**
- * A read that waits for its turn holds no record whose tombstone it could miss, so that wait does not count as its
- * time.
- */
-export function trackSkippedFetch({ reading, lastResponseAt }: TailedPartition, hasBatches: boolean): void {
-  if (reading === undefined) return
-  reading.hasBatches ||= hasBatches
-  if (!reading.hasBatches) reading.startedAt = lastResponseAt
-}
+  /** Starts the read from earliest, once ListOffsets has returned both offsets. */
+  startAt(earliest: bigint, latest: bigint): void {
+    this.catchUp.aimAt(latest, (moves) => this.#options.firstReads?.begin(this.topic, earliest, latest, moves))
+    this.cursor.startAt(earliest)
+    this.#clearedBits = new ClearedBits(this.#cluster, this)
+    this.#trackProgress()
+  }
 
-export function hasReached(
-  { position, reading, open, holesEnd }: TailedPartition,
-  end: bigint,
-  producerId: bigint | undefined,
-): boolean {
-  if (position === undefined || reading !== undefined || position < end || position < holesEnd) return false
-  const batches = producerId === undefined ? undefined : open.get(producerId)
-  return batches === undefined || batches.every(({ baseOffset }) => baseOffset >= end)
-}
+  /**
+   * Gives a `TOPIC` error if compaction has cleared the transactional bit of a batch. Call it before `take`. A lag
+   * above `breakMs` counts as a break in the reading.
+   */
+  checkBits(batches: readonly FetchedBatch[], breakMs: number): ReturnType<ClearedBits['check']> {
+    if (!this.catchUp.isRunning && this.freshness.lagMs > breakMs) this.#clearedBits.forgetProducers()
+    return this.#clearedBits.check(batches, this.#cluster.deadline(1))
+  }
 
-export function failWaiters({ waiters }: TailedPartition, error: unknown): void {
-  for (const { wait } of waiters) wait.reject(error)
-}
+  /** Takes a response without an error to a Fetch from the current position. */
+  take(response: PartitionResponse, receivedAt: number): void {
+    const { batches, highWatermark } = response
+    if (this.freshness.lagMs > this.#options.longestSilenceMs && !this.catchUp.isRunning) {
+      this.readAgain()
+      return
+    }
+    this.freshness.trackResponse()
+    this.link.resetAttempts()
+    this.lastError = undefined
+    this.catchUp.trackResponse(this.freshness.lastResponseAt, batches.length > 0)
+    this.cursor.trackHoles(batches, highWatermark)
+    if (batches.length > 0) this.#deliver(response, receivedAt)
+    this.#trackHighWatermark(highWatermark)
+  }
 
-/** The error of a wait that has read far enough, and lacks only the producer's marker. Undefined for any other wait. */
-export function missingMarkerError(
-  topic: string,
-  tailed: TailedPartition,
-  { end, producerId }: Pick<EndWaiter, 'end' | 'producerId'>,
-): CoordinationError | undefined {
-  const first = producerId === undefined ? undefined : tailed.open.get(producerId)?.[0]
-  if (first === undefined || end === undefined || tailed.lastError !== undefined) return undefined
-  if (!hasReached(tailed, end.end, undefined)) return undefined
-  return retriableError(
-    `Timed out waiting for the commit or abort marker of the transaction at offset ${first.baseOffset} of ${topic}-${tailed.partition}. Try again; if it persists, see docs/operations/runbooks.md#hanging-transactions`,
-  )
-}
+  /** Starts a new read from the earliest offset. */
+  readAgain(): void {
+    this.catchUp.progress?.end()
+    this.#cluster.metadata.forget(this.topic, this.partition)
+    this.link.forgetSource()
+    this.cursor.rewind()
+    this.catchUp.restart()
+    this.reader.started()
+    this.#host.reassign(this)
+  }
 
-export function emptyMarkerWarning(topic: string, { partition, leader }: TailedPartition, offset: bigint): string {
-  return `The replica of ${topic}-${partition} on broker ${leader?.node.id ?? 'unknown'} is stale: it has missed the marker of the transaction at offset ${offset}. This process treats that transaction as aborted, but other aborted or deleted records may be back; see ${staleReplicaRunbook}`
-}
+  /** Call it when the partition is no longer tailed. All waits reject with `error`. */
+  close(error: CoordinationError): void {
+    this.catchUp.progress?.end()
+    this.waiters.rejectAll(error)
+  }
 
-export function unreachedError(
-  topic: string,
-  { partition, position, lastError }: TailedPartition,
-  end: EndReached | undefined,
-): CoordinationError {
-  const name = `${topic}-${partition}`
-  const why = lastError === undefined ? '; check that the brokers are up and reachable' : `; last error: ${lastError}`
-  const message =
-    end === undefined
-      ? `Timed out fetching the end offset of ${name}${why}`
-      : `Timed out reading ${name} to its end offset ${end.end} (position ${position ?? 'unknown'})${why}`
-  return retriableError(withBrokerAdvice(message))
+  /** The error of a caller whose deadline came before the read reached `end`, or before the end offset was known. */
+  unreachedError(end?: bigint): CoordinationError {
+    return unreachedError(this, end, this.cursor.position, this.lastError)
+  }
+
+  #deliver({ batches, giveBack }: PartitionResponse, receivedAt: number): void {
+    const missingCodec = batches.find((batch) => batch.missingCodec !== undefined)?.missingCodec
+    if (missingCodec !== undefined) {
+      this.#host.stop(codecError(this.topic, missingCodec))
+      return
+    }
+    const settled: SettledRecord[] = []
+    const position = this.cursor.advance(batches, receivedAt, settled)
+    // The next response overwrites the bytes of this one, and open transactions must outlive them.
+    if (giveBack !== undefined) copyOpenBatches(this.cursor.open, batches[0]?.baseOffset ?? 0n)
+    this.catchUp.progress?.advance(position, bytesOf([{ batches }]))
+    if (settled.length > 0) this.reader.records(settled, oldestOpenOffset(this.cursor.open) ?? position)
+    this.#trackProgress()
+  }
+
+  /** Tells the reader of the records that it will never get: those that cannot be decoded, and aborted ones. */
+  #reportLosses(batch: FetchedBatch): void {
+    if (batch.undecodable !== undefined) this.reader.undecodable(batch.baseOffset, batch.undecodable)
+    const aborted = abortedBy(this.cursor.open, batch)
+    if (aborted?.[0] === undefined) return
+    if (batch.isEmptyMarker) {
+      const { baseOffset } = aborted[0]
+      // A replica is stale only if it has the records and the empty marker at once. Records from another replica, or
+      // from long ago, may just have been read before their compaction.
+      const isStale = this.link.hasOneSourceFrom(baseOffset) && !this.catchUp.isOverdue
+      if (isStale) this.#options.alert?.(emptyMarkerWarning(this, this.link.leader?.node.id, baseOffset))
+      this.reader.missedMarker?.(baseOffset)
+    }
+    for (const { records } of aborted) this.reader.aborted?.(records)
+  }
+
+  #trackHighWatermark(highWatermark: bigint): void {
+    const { position } = this.cursor
+    if (position === undefined) return
+    if (position < highWatermark) {
+      this.freshness.trackLag(position, highWatermark)
+      return
+    }
+    this.freshness.trackEnd()
+    this.#clearedBits.forgetSuspects()
+  }
+
+  /** Call it when the position has changed. It ends the read from earliest and the waits that are complete. */
+  #trackProgress(): void {
+    if (this.catchUp.isOverdue) {
+      this.#abandonRead()
+      return
+    }
+    const { end } = this.catchUp
+    const caughtUp = end !== undefined && this.cursor.hasReached(end) ? this.catchUp.finish() : undefined
+    if (caughtUp !== undefined) {
+      this.freshness.trackResponse()
+      this.freshness.trackEnd()
+      this.reader.caughtUp()
+    }
+    this.waiters.resolveReached(caughtUp)
+  }
+
+  /** Repeats a read that has taken too long. Stops the tailer if that keeps happening, because the log is too large. */
+  #abandonRead(): void {
+    const { longestSilenceMs, warn } = this.#options
+    const mayRepeat = this.catchUp.trackOverdue(this.lastErrorAt)
+    if (mayRepeat) {
+      warn?.(slowReadWarning(this, longestSilenceMs))
+      this.readAgain()
+    } else this.#host.stop(slowReadsError(this, longestSilenceMs, maxSlowReads))
+  }
+
+  #hasReached(end: bigint, producerId?: bigint): boolean {
+    return !this.catchUp.isRunning && this.cursor.hasReached(end, producerId)
+  }
+
+  /** Undefined unless the wait has read far enough, and lacks only the producer's marker. */
+  #missingMarkerError({ end, producerId }: ReadGoal): CoordinationError | undefined {
+    const first = producerId === undefined ? undefined : this.cursor.open.get(producerId)?.[0]
+    if (first === undefined || end === undefined || this.lastError !== undefined) return undefined
+    return this.#hasReached(end.end) ? missingMarkerError(this, first.baseOffset) : undefined
+  }
 }

@@ -12,7 +12,7 @@ import { foreignAdvice } from '../../format/bytes.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
 import type { SettledRecord } from '../read/markers.js'
-import type { EndReached, PartitionReader } from '../read/tailed-partition.js'
+import type { EndReached, PartitionReader } from '../read/partition-reader.js'
 import type { Tailer } from '../read/tailer.js'
 import type { TakenRecord } from './rows.js'
 

@@ -5,7 +5,7 @@ import type { ApiRequest, ApiResponse, MetadataTopic, Node } from '../../../src/
 import type { TopicIdentity } from '../../../src/kafka/requests/metadata.js'
 import type { FetchedBatch } from '../../../src/kafka/requests/record-types.js'
 import { restMs } from '../../../src/topics/read/long-poll.js'
-import type { PartitionReader } from '../../../src/topics/read/tailed-partition.js'
+import type { PartitionReader } from '../../../src/topics/read/partition-reader.js'
 import { Tailer } from '../../../src/topics/read/tailer.js'
 import type { World } from '../../kafka/requests/support.js'
 import { metadataOf, node, otherNode, topicOf, watched, world } from '../../kafka/requests/support.js'
