@@ -8,6 +8,7 @@ import { transactionKey } from '../../../src/kafka/requests/coordinator.js'
 import type { FetchedBatch, ProducedBatch } from '../../../src/kafka/requests/record-types.js'
 import { settingsOf } from '../../../src/options/settings.js'
 import { Campaign } from '../../../src/roles/campaign/campaign.js'
+import { OnePassCampaign } from '../../../src/roles/campaign/one-pass-campaign.js'
 import { WedgeDetector } from '../../../src/roles/term/wedge-detector.js'
 import { openServices } from '../../../src/services/services.js'
 import type { Logger } from '../../../src/telemetry/diagnostics.js'
@@ -109,8 +110,8 @@ async function campaignOf(state: { current: string }) {
   await nextTurn()
   const abort = new AbortController()
   const health = { failed: () => undefined, succeeded: () => undefined, waits: () => undefined }
-  const campaign = new Campaign(services, await opening, role, settings.policy, abort.signal, health)
-  return { runtime, connection, warnings, campaign, abort, close: () => services.close() }
+  const context = { services, log: await opening, role, policy: settings.policy, signal: abort.signal, health }
+  return { runtime, connection, warnings, context, abort, close: () => services.close() }
 }
 
 const wedgeWarnings = (warnings: readonly { readonly message: string }[]): readonly string[] =>
@@ -118,9 +119,9 @@ const wedgeWarnings = (warnings: readonly { readonly message: string }[]): reado
 
 test('a campaign warns once of a wedge, goes on, and bumps the epoch when it has passed', async () => {
   const state = { current: 'PrepareAbort' }
-  const { runtime, connection, warnings, campaign, abort, close } = await campaignOf(state)
+  const { runtime, connection, warnings, context, abort, close } = await campaignOf(state)
   connection.always('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })
-  const outcome = campaign.run(false).catch((error: unknown) => error)
+  const outcome = new Campaign(context, { logsAsStandby: false }).run().catch((error: unknown) => error)
 
   await runtime.advance(4_000)
   expect(connection.of('DescribeTransactions').length).toBeGreaterThan(10)
@@ -140,9 +141,9 @@ test('a campaign warns once of a wedge, goes on, and bumps the epoch when it has
 
 test('a campaign retries quickly again once the wedged transaction has another state', async () => {
   const state = { current: 'PrepareEpochFence' }
-  const { runtime, connection, warnings, campaign, abort, close } = await campaignOf(state)
+  const { runtime, connection, warnings, context, abort, close } = await campaignOf(state)
   connection.always('InitProducerId', { errorCode: 51, producerId: -1n, producerEpoch: -1 })
-  const outcome = campaign.run(false).catch((error: unknown) => error)
+  const outcome = new Campaign(context, { logsAsStandby: false }).run().catch((error: unknown) => error)
   const lookups = (): number => connection.of('DescribeTransactions').length
   await runtime.advance(8_000)
   expect(wedgeWarnings(warnings)).toHaveLength(1)
@@ -157,8 +158,8 @@ test('a campaign retries quickly again once the wedged transaction has another s
 })
 
 test('a single attempt rejects with WEDGED, naming the partitions', async () => {
-  const { runtime, campaign, close } = await campaignOf({ current: 'PrepareCommit' })
-  const outcome = campaign.run(true).catch((error: unknown) => error)
+  const { runtime, context, close } = await campaignOf({ current: 'PrepareCommit' })
+  const outcome = new OnePassCampaign(context, { callsRoll: false }).run().catch((error: unknown) => error)
 
   await runtime.advance(7_000)
 

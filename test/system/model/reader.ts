@@ -1,6 +1,6 @@
 /**
  * How a process of the model reads the log: markers, records, fold and the first sight of its own registration, by the functions of `src`
- * and in the order in which `topics/coordination-log.ts` and `roles/campaign/campaign.ts` call them.
+ * and in the order in which `topics/coordination-log.ts` and `roles/campaign/campaign-steps.ts` call them.
  *
  * It must not judge what it read.
  */
