@@ -118,6 +118,15 @@ export function copyWarning(feed: Pick<StartFacts, 'fleet' | 'topic' | 'groupId'
   return `The imported fleet '${feed.fleet}' begins to feed '${feed.topic}', which its backup does not list, at records older than the backup. If the topic is truly new, ignore this. If it is a mirror's copy of '${fed.join("' or '")}', records are being applied twice: stop the members, restore the backup again, and before you start them run ${commandOf(feed, resetByTime(feed, fed))}; see docs/operations/backup.md#feed-a-new-topic-after-a-restore`
 }
 
+/** The warning for a partition that keeps the group's offset, although the backup has another. */
+export function ignoredOffsetWarning({ topic, groupId, stored, offset }: StartFacts, partition: number): string {
+  return `The feed begins in ${topic}-${partition} at offset ${stored?.offset} and not at the backup's ${offset}, because the group '${groupId}' was reset, or was used after the import. If that was not intended, stop the feed and reset the group`
+}
+
+export function takeoverWarning(groupId: string, origin: ImportOrigin | undefined): string {
+  return `The feed takes the group '${groupId}' over from the fleet '${origin?.fleet}'. That fleet must not run with it again, or both would skip records`
+}
+
 function commandOf({ topic, groupId }: Pick<StartFacts, 'topic' | 'groupId'>, [flags, effect]: Reset): string {
   return `\`kafka-consumer-groups.sh --bootstrap-server BROKER --group ${shellWord(groupId)} --topic ${topic} --reset-offsets ${flags} --execute\` to begin at ${effect}`
 }
