@@ -9,7 +9,8 @@ import { optionChecker } from '../base/option-checks.js'
 import { orNull, required, unchecked } from '../base/option-rules.js'
 import { systemRuntime } from '../base/runtime.js'
 import { type DurableOptions, durableSettingsOf } from '../fleet/durable/options.js'
-import { queueContext, TurnQueue } from '../fleet/durable/turns/turn-queue.js'
+import { queueContext } from '../fleet/durable/turns/queue-context.js'
+import { TurnQueue } from '../fleet/durable/turns/turn-queue.js'
 import {
   Handle,
   type HandleTools,

@@ -13,8 +13,9 @@ import type { DurableSettings } from './options.js'
 import { isInForce } from './requested-erasure.js'
 import { SegmentRoller } from './segment-roller.js'
 import type { StateStore } from './store/state-store.js'
+import { type QueueContext, queueContext } from './turns/queue-context.js'
 import { statePlace } from './turns/state-records.js'
-import { type QueueContext, queueContext, TurnQueue } from './turns/turn-queue.js'
+import { TurnQueue } from './turns/turn-queue.js'
 
 export class Durables {
   readonly store: StateStore

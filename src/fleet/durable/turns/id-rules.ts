@@ -5,12 +5,12 @@
 
 import { coordinationError, overloadError, thrownMessage } from '../../../base/errors.js'
 import type { DurableSettings } from '../options.js'
-import { aTurnOf, type EntityNames, named } from './encoding.js'
-import type { EntityWrites } from './entity-writes.js'
+import { aTurnOf, type EntityNames, named, type ShapedState } from './encoding.js'
+import type { EntityWrites, WritesOwner } from './entity-writes.js'
 import type { NewId } from './remembered-ids.js'
 import type { EntityStorage } from './storage.js'
 import { finalRefusal, type Update } from './update.js'
-import type { UpdateOutcome } from './update-outcome.js'
+import type { OutcomeContext, UpdateOutcome } from './update-outcome.js'
 
 const maxIdCharacters = 128 * 1024 * 1024
 
@@ -19,8 +19,50 @@ export function deadlineOfIds({ id, caller }: Update): number {
   return id === undefined ? Number.POSITIVE_INFINITY : (caller.call?.ownDeadline ?? 0)
 }
 
+/** Whether the update has to wait for id records that the last load left unread. */
+export function lacksIdsFor(
+  context: OutcomeContext,
+  queue: WritesOwner,
+  writes: EntityWrites,
+  update: Update,
+): boolean {
+  const ids = writes.committed?.ids
+  if (update.id === undefined || ids?.mayLack() !== true) return false
+  const size = writes.idsSize(queue.oldestCall())
+  // The size of unread records includes expired ids, so read them before refusing an update at the limit.
+  return ids.mayLack(deadlineOfIds(update)) || refusalOfNewId(context.settings, queue.storage.names, size) !== undefined
+}
+
+/**
+ * Returns the outcome of an update that needs no function: its id is known or is one too many, or it only stores the
+ * failure of a call. It records a replay on the update, and a stored failure on the call.
+ */
+export function outcomeById(
+  context: OutcomeContext,
+  storage: EntityStorage,
+  writes: EntityWrites,
+  update: Update,
+  state: ShapedState,
+  oldestCall: number,
+): UpdateOutcome | { readonly kind: 'refused'; readonly error: Error } | undefined {
+  const { id } = update
+  const { call } = update.caller
+  if (id === undefined) return undefined
+  const known = storedOutcome(context.settings, storage, writes, update, id)
+  if (known !== undefined) {
+    update.isReplay = true
+    return known
+  }
+  const error = refusalOfNewId(context.settings, storage.names, writes.idsSize(oldestCall))
+  if (error !== undefined) return { kind: 'refused', error }
+  if (call?.failure === undefined) return undefined
+  const stored = { id: call.failureId, answer: JSON.stringify(call.failure), deadline: call.latestDeadline }
+  call.hasStoredFailure = true
+  return { kind: 'wrote', result: call.failure, state, id: stored }
+}
+
 /** Undefined if the entity knows neither the update's id nor an error of its call. */
-export function storedOutcome(
+function storedOutcome(
   settings: DurableSettings,
   storage: EntityStorage,
   writes: EntityWrites,
@@ -44,7 +86,7 @@ export function storedOutcome(
 }
 
 /** Undefined if there is room for a further id. */
-export function refusalOfNewId(
+function refusalOfNewId(
   settings: DurableSettings,
   names: EntityNames,
   { count, characters }: ReturnType<EntityWrites['idsSize']>,
