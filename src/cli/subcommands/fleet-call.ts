@@ -32,7 +32,7 @@ export async function callEntity(operands: readonly string[], flags: CallFlags &
   const output = openOutput(flags.output, 'json')
   const fleet = parseFleetName(name)
   const entity = parseEntityName(fleet, typedEntity)
-  const [input, secret] = [inputOf(typedInput, flags), secretOf(flags)]
+  const [input, secret] = [inputOf(typedInput, flags), secretOf(flags, process.env)]
   return await withSession(flags, fleetSession, async ({ client }) => {
     const entities = connect<AnyDefinition>({ client, name: fleet, secret })
     const call = entities.get(entity)[method]
@@ -85,8 +85,11 @@ function inputOf(typed: string | undefined, { text }: CallFlags): unknown {
   })
 }
 
-function secretOf({ secretFile }: CallFlags): string | undefined {
-  if (secretFile === undefined) return process.env.MANDATE_SECRET || undefined
+export function secretOf(
+  { secretFile }: Pick<CallFlags, 'secretFile'>,
+  environment: NodeJS.ProcessEnv,
+): string | undefined {
+  if (secretFile === undefined) return environment.MANDATE_SECRET || undefined
   try {
     return decodeText(readFileSync(secretFile))
   } catch (error) {

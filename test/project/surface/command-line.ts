@@ -4,6 +4,7 @@ import { exitCodeOf, exitCodes } from '../../../src/cli/exit-codes.js'
 import { programOf } from '../../../src/cli/program.js'
 import { kafkaSettingsOf } from '../../../src/cli/settings/configuration.js'
 import { modulePathOf } from '../../../src/cli/settings/kafka-module.js'
+import { secretOf } from '../../../src/cli/subcommands/fleet-call.js'
 import type { ErrorCode } from '../../../src/index.js'
 import { coordinationError } from '../../../src/testing/index.js'
 import { given, type PromiseLine } from './promise-line.js'
@@ -74,5 +75,6 @@ function environmentPromises(): readonly PromiseLine[] {
   )
   kafkaSettingsOf({ brokers: 'localhost:9092' }, environment)
   modulePathOf({}, environment)
+  secretOf({}, environment)
   return [...read].map((name) => ({ name: `environment ${name}`, way: 'takes', type: 'string | undefined' }))
 }
