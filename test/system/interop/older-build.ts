@@ -48,7 +48,7 @@ export const messagesRelease: Release = {
   memberProgram: 'test/support/programs/member',
 }
 
-/** The first release of named timers, attempts, shapes, marks and backups. */
+/** The first release of named timers, attempts, shapes, message watermarks and backups. */
 export const timersRelease: Release = {
   version: '0.5.0',
   commit: '8396a8a58a77cfca03847e691c680ba6d1aaa1af',
@@ -83,7 +83,7 @@ export const termStartRelease: Release = {
   memberProgram: 'test/support/programs/member',
 }
 
-/** The first release that stores exit notices. */
+/** The first stable release, and the first that stores exit notices. */
 export const exitNoticeRelease: Release = {
   version: '1.0.0',
   commit: '29ef60baab26ec5635a6fe9b1fd8f9e634e63e36',
@@ -110,9 +110,18 @@ const releases = [
   lastRelease,
 ]
 
-/** This release and all later ones. */
+/** This release and all later ones. Only the guard of programs takes them all. */
 export function releasesSince(release: Release): readonly Release[] {
   return releases.slice(releases.indexOf(release))
+}
+
+/**
+ * The releases that a suite runs beside: the first one of each of its formats, 1.0.0 and the newest. A new release
+ * replaces the newest, so the suite's time does not grow.
+ */
+export function releasesToMeet(...firsts: readonly Release[]): readonly Release[] {
+  const oldest = releases.find((release) => firsts.includes(release)) ?? lastRelease
+  return releasesSince(oldest).filter((release) => [...firsts, exitNoticeRelease, lastRelease].includes(release))
 }
 
 /** A compiled file of the release, as the path below `build/` that `Child.start` takes. */
@@ -148,6 +157,11 @@ export function olderSamples(release: Release): Promise<string> {
   return createOnce(`${release.commit}-samples`, (folder) => unpack(release, paths, folder))
 }
 
+/** Resolves with the text of one file of the release. */
+export function olderText(release: Release, path: string): Promise<string> {
+  return git(release, ['show', `${release.commit}:${path}`])
+}
+
 async function createOnce(name: string, fill: (folder: string) => Promise<void>): Promise<string> {
   const folder = projectPath('build', 'older', name)
   if (existsSync(folder)) return folder
@@ -166,18 +180,22 @@ async function createOnce(name: string, fill: (folder: string) => Promise<void>)
   return folder
 }
 
-async function unpack({ version, commit }: Release, paths: readonly string[], folder: string): Promise<void> {
+async function unpack(release: Release, paths: readonly string[], folder: string): Promise<void> {
   const archive = join(folder, 'sources.tar')
+  await git(release, ['archive', '-o', archive, release.commit, ...paths])
+  await run('tar', ['-xf', archive, '-C', folder])
+  rmSync(archive)
+}
+
+async function git({ version, commit }: Release, words: readonly string[]): Promise<string> {
   try {
-    await run('git', ['-c', 'safe.directory=*', 'archive', '-o', archive, commit, ...paths], { cwd: projectRoot })
+    return (await run('git', ['-c', 'safe.directory=*', ...words], { cwd: projectRoot })).stdout
   } catch (cause) {
     const remedy = 'In a shallow clone, run: git fetch --unshallow'
     throw new Error(`This suite needs commit ${commit} (release ${version}), and git cannot give it. ${remedy}`, {
       cause,
     })
   }
-  await run('tar', ['-xf', archive, '-C', folder])
-  rmSync(archive)
 }
 
 async function compile(

@@ -1,5 +1,5 @@
 /**
- * Each release with fleets and the current build, each as processes: they work in one fleet, and the current build
+ * A release with fleets and the current build, each as processes: they work in one fleet, and the current build
  * opens what the release stored.
  */
 import { Partitioners } from 'kafkajs'
@@ -10,7 +10,7 @@ import { kindsOfReleases } from '../../support/kinds.js'
 import { committedRecords, guardedTopic } from '../../support/live-member.js'
 import { lookWhenFinished } from '../../support/lookup.js'
 import { headerText } from '../../support/raw-log.js'
-import { durableRelease, fleetRelease, releasesSince } from './older-build.js'
+import { durableRelease, fleetRelease, releasesToMeet } from './older-build.js'
 import { prepareServices, Service } from './service.js'
 
 type Version = 'released' | 'current'
@@ -35,7 +35,7 @@ function expectNewestOf(history: unknown, owners: readonly object[], fewest: num
 }
 
 const cases = kindsOfReleases().flatMap((named) =>
-  releasesSince(fleetRelease).map((release) => ({ ...named, release })),
+  releasesToMeet(fleetRelease, durableRelease).map((release) => ({ ...named, release })),
 )
 
 describe.each(cases)('$name', ({ kind, release }) => {

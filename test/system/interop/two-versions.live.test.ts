@@ -17,7 +17,7 @@ import {
   type TermText,
 } from '../../support/live-member.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
-import { buildOlder, firstRelease, olderPath, releasesSince } from './older-build.js'
+import { buildOlder, firstRelease, olderPath, releasesToMeet } from './older-build.js'
 
 type Version = 'old' | 'new'
 type Ending = 'resigns' | 'is killed' | 'is stopped and wakes'
@@ -26,14 +26,14 @@ type Ending = 'resigns' | 'is killed' | 'is stopped and wakes'
 const longLease = { leaseMs: 30_000 }
 /** Outlasts a leader that stands still for 2 s, and renews for another, while the next processes start. */
 const shortLease = { leaseMs: 6_000, renewIntervalMs: 500, staggerMs: 250 }
-const turns = rounds(1, 10)
+const takeovers = rounds(1, 10)
 const orders: readonly (readonly [Version, Version])[] = [
   ['old', 'new'],
   ['new', 'old'],
 ]
 const endings: readonly Ending[] = ['resigns', 'is killed', 'is stopped and wakes']
 
-describe.each(releasesSince(firstRelease))('release $version and this version', (release) => {
+describe.each(releasesToMeet(firstRelease))('release $version and this version', (release) => {
   const programs: Readonly<Record<Version, string>> = {
     old: olderPath(release, `${release.memberProgram}.js`),
     new: memberProgram,
@@ -55,7 +55,7 @@ describe.each(releasesSince(firstRelease))('release $version and this version', 
 
       for (const [first, second] of orders) {
         for (const ending of endings) {
-          test(`${first} leads and ${ending}, ${second} leads next (turns: ${turns})`, async () => {
+          test(`${first} leads and ${ending}, ${second} leads next (takeovers: ${takeovers})`, async () => {
             const { bootstrap } = cluster()
             const role = freshName('versions')
             const commands = await guardedTopic(bootstrap)
@@ -86,16 +86,16 @@ describe.each(releasesSince(firstRelease))('release $version and this version', 
               await member.child.next('wrote')
             }
 
-            // They follow the role from before its first record, so the age of each lease is proven to them.
+            // They tail the role from before its first record, so the age of each lease is proven to them.
             for (const observer of observers) {
               expect(await observer.call({ do: 'describe', role })).toMatchObject({ state: 'vacant' })
             }
             let leader = await start(first, `${first}-0`, lease)
             await leads(leader, await leader.acquire(role))
             let versions: readonly [Version, Version] = [first, second]
-            for (let turn = 1; turn <= turns; turn++) {
+            for (let takeover = 1; takeover <= takeovers; takeover++) {
               const [leading, waiting] = versions
-              const successor = await start(waiting, `${waiting}-${turn}`, lease)
+              const successor = await start(waiting, `${waiting}-${takeover}`, lease)
               const acquired = successor.acquire(role)
               for (const observer of observers) await seenWaiting(observer, role, successor.memberId)
               const startedAt = Number(process.hrtime.bigint()) / 1e6
