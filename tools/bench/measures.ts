@@ -3,16 +3,11 @@ import { ageMeasures } from './age.js'
 import { burstMeasures } from './burst/measures.js'
 import { callMeasures } from './calls/measures.js'
 import { compressionMeasures } from './compression.js'
-import { backupMeasures } from './durable/backup.js'
 import { recoveryMeasures } from './durable/recovery.js'
 import { updateMeasures } from './durable/updates.js'
-import { entityMeasures } from './fleet/measures.js'
-import { httpMeasures } from './http/measures.js'
-import { idleMeasures } from './idle/measures.js'
 import { latencyMeasures } from './latency.js'
 import { leadingMeasures } from './leading.js'
-import { loadingMeasure } from './loading.js'
-import { longestTurn } from './longest-turn.js'
+import { longestIteration } from './longest-iteration.js'
 import type { Measure } from './measure.js'
 import { messageMeasures } from './messages/measures.js'
 import { observingMeasures } from './observing.js'
@@ -30,14 +25,9 @@ export const measures: readonly Measure[] = [
   ...scaleMeasures,
   ...leadingMeasures,
   ...burstMeasures,
-  loadingMeasure,
-  ...entityMeasures,
-  longestTurn,
+  longestIteration,
   ...updateMeasures,
   ...recoveryMeasures,
-  ...backupMeasures,
-  ...idleMeasures,
-  ...httpMeasures,
   ...messageMeasures,
   ...callMeasures,
   readBacklog,

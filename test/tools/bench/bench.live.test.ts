@@ -57,25 +57,11 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
   test('gives figures for durable entities and their messages, and their balances are right', async () => {
     const names = [
       ...['durable-many', 'durable-restore-memory'],
-      ...['durable-export', 'durable-import'],
-      ...['idle-trips', 'idle-trips-beside'],
-      ...['idle-share', 'idle-share-start', 'idle-share-keys', 'http-deploy-read'],
       ...['message-transfers', 'message-transfers-cpu', 'message-transfers-bytes'],
-      ...['message-credit', 'message-lateness', 'message-backlog', 'message-pending-memory'],
-      ...['message-pending-cpu', 'message-pending-requests', 'message-burst-heap', 'message-burst-live'],
-      ...['message-burst-buffers', 'message-burst-terms', 'message-burst-update'],
-      ...['message-beside-bad', 'message-beside-bad-terms'],
-      ...['call-local-bytes', 'call-remote-all', 'call-read'],
+      ...['message-pending-memory', 'timer-memory', 'call-remote-all'],
     ]
-    // The first row of each measure runs too. In `idle-*` that is the one by partition.
-    const subjects = [
-      'mandate fleet',
-      'mandate, 512 callers',
-
-      'four statements',
-      'mandate, 20,000 throw',
-      'a method',
-    ]
+    // The first row of each measure runs too.
+    const subjects = ['mandate, 512 callers', 'four statements']
     const chosen = ['--measure', names.join(), ...subjects.flatMap((text) => ['--subject', text])]
     const { figures } = await bench(...chosen, '--rounds', '1', '--shrink', '100')
     const rows = expect.arrayContaining([
@@ -93,12 +79,11 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
   })
 
   test('gives another commit a row in the same table', async () => {
-    const chosen = ['--measure', 'message-lateness', '--shrink', '100']
+    const chosen = ['--measure', 'timer-memory', '--shrink', '100']
     const { figures } = await bench(...chosen, '--beside', 'HEAD')
-    const rows = [/^mandate$/, /^mandate, [0-9a-f]{7,}$/].map((name) => ({
-      ...summary,
-      subject: expect.stringMatching(name),
-    }))
+    const rows = ['named timers', 'cacheBytes: 0']
+      .flatMap((end) => [`${end}$`, `${end}, [0-9a-f]{7,}$`])
+      .map((name) => ({ ...summary, subject: expect.stringMatching(name) }))
     expect(figures).toMatchObject({ results: [{ rows }] })
   })
 

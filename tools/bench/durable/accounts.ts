@@ -8,9 +8,9 @@ import type { CoordinationClient } from '../../../src/index.js'
 import { settingsOf } from '../../../src/options/settings.js'
 import { stateTopicSpec } from '../../../src/topics/topic-specs.js'
 import { kafkaAt } from '../../../test/support/kafkajs.js'
-import { clientOf, type Stage, stageOn } from '../fleet/stage.js'
 import { type Bench, loadFleet, loadLibrary } from '../measure.js'
 import { nameCoordinatedBy } from '../place.js'
+import { clientOf, type Stage, stageOn } from './stage.js'
 
 export interface Account {
   balance: number
@@ -31,11 +31,8 @@ export interface DurableStage extends Stage {
   readonly partitions: number
 }
 
-/** No entity is released during a run, so none is released in the turn of another subject. */
+/** No entity is released during a run, so none is released in the round of another subject. */
 export const longIdleMs = 900_000
-
-/** As in `examples/kubernetes/fleet.yaml`. */
-export const exampleLeaseMs = 15_000
 
 /** The partitions of a state topic that the library makes. */
 export function defaultPartitions(placement: DurableStage['placement']): number {

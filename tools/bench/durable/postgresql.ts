@@ -44,7 +44,7 @@ async function openBank(bench: Bench, load: Load, synchronousCommit: 'on' | 'off
     accounts: shrunkAccounts(bench, load.entities),
   })
   // The clock of the ids stands still between rounds, so the table stays full.
-  const idMs = load.hasDefaults ? 600_000 : idMsOf(bench)
+  const idMs = idMsOf(bench)
   let [ranMs, resumedAt] = [0, 0]
   const now = (): number => ranMs + performance.now() - resumedAt
   const count = async (query: string): Promise<number> =>
@@ -58,7 +58,7 @@ async function openBank(bench: Bench, load: Load, synchronousCommit: 'on' | 'off
       const sweepAll = async (): Promise<void> => {
         while (isWorking) {
           await chores.query(sweep, [now() - idMs])
-          await delay(idMsOf(bench) / 40)
+          await delay(idMs / 40)
         }
       }
       const stop = (): void => {

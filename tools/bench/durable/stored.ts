@@ -7,7 +7,6 @@
  * default.
  */
 import { runJava } from '../../../test/support/java.js'
-import { stageOn } from '../fleet/stage.js'
 import type { Bench } from '../measure.js'
 import { oncePerRun } from '../once-per-run.js'
 import type { Account, DurableStage } from './accounts.js'
@@ -21,6 +20,7 @@ import {
   shrunkAccounts,
   stateTopicOf,
 } from './accounts.js'
+import { stageOn } from './stage.js'
 
 export interface Stored {
   readonly stage: DurableStage
@@ -29,10 +29,8 @@ export interface Stored {
 
 export const storedShape = 'a million entities of 200 bytes and a tail of 500,000 records, in batches of 32'
 
-/** Measures take each hundredth account, each from a remainder of its own. */
-export const stride = 100
-
-export const storedBalance = (index: number): number => (index % 2 === 0 ? 2 : 1)
+/** The probes are among each hundredth account. */
+const stride = 100
 
 /** One account of each partition, in the order of the partitions. Nothing changes their balance of 2. */
 export function probesOf({ stage }: Stored): readonly string[] {
@@ -40,7 +38,7 @@ export function probesOf({ stage }: Stored): readonly string[] {
 }
 
 /** The fleet of the `durable-*` measures, while its topic is empty. */
-export async function unstoredAccounts(bench: Bench): Promise<Stored> {
+async function unstoredAccounts(bench: Bench): Promise<Stored> {
   return { stage: durableOn(await stageOn(bench.brokers, 30_000), bench), accounts: shrunkAccounts(bench, 1_000_000) }
 }
 

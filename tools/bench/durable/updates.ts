@@ -1,7 +1,6 @@
 /** The time and the rate of updates, beside a plain `send` and PostgreSQL. */
 import { leadersOf } from '../../../test/support/placement.js'
 import { deleteTopics, makeTopics } from '../../../test/support/topics.js'
-import { stageOn } from '../fleet/stage.js'
 import type { Measure, Subject } from '../measure.js'
 import { freshName } from '../place.js'
 import type { DurableStage } from './accounts.js'
@@ -10,10 +9,8 @@ import {
   accountsOn,
   balanceOf,
   countNotices,
-  defaultStage,
   deposit,
   durableOn,
-  longIdleMs,
   newAccount,
   notice,
   oneOfEachPartition,
@@ -22,6 +19,7 @@ import {
 } from './accounts.js'
 import { type Load, withCallers } from './callers.js'
 import { inPostgresql } from './postgresql.js'
+import { stageOn } from './stage.js'
 
 /** An account whose partition of `topic` is led by the stage's broker: see `place.ts`. */
 async function nearAccount({ brokers, nodeId, partitions }: DurableStage, topic: string): Promise<string> {
@@ -30,14 +28,12 @@ async function nearAccount({ brokers, nodeId, partitions }: DurableStage, topic:
 }
 
 /** Its entities are always served. */
-export function updating(name: string, load: Load): Subject {
+function updating(name: string, load: Load): Subject {
   return {
     name,
     usesLibrary: true,
     async open(bench) {
-      const stage = load.hasDefaults
-        ? { ...(await defaultStage(bench)), idleMs: longIdleMs }
-        : durableOn(await stageOn(bench.brokers), bench)
+      const stage = durableOn(await stageOn(bench.brokers), bench)
       const { client, fleet } = await accountsOn(stage)
       await fleet.join()
       const names =
@@ -49,7 +45,7 @@ export function updating(name: string, load: Load): Subject {
       await total()
       return await withCallers(bench, load, {
         deposit: (account) => deposit(fleet, stage, names[account] ?? ''),
-        forgetsBetweenRounds: !load.hasDefaults,
+        forgetsBetweenRounds: true,
         totals: async () => ({
           'The sum of the balances': await total(),
           'The number of committed notices': await countNotices(client, stage),
@@ -92,10 +88,8 @@ const sending: Subject = {
   },
 }
 
-const hot: Load = { entities: 1, callers: 64, sample: 'rate' }
-export const many: Load = { entities: 1_000, callers: 512, sample: 'rate' }
+const many: Load = { entities: 1_000, callers: 512, sample: 'rate' }
 const bothWays = (load: Load): readonly Subject[] => [inPostgresql(load, 'on'), inPostgresql(load, 'off')]
-const asRate = { unit: 'updates/s', better: 'higher', rounds: 3 } as const
 
 export const updateMeasures: readonly Measure[] = [
   {
@@ -107,19 +101,11 @@ export const updateMeasures: readonly Measure[] = [
     subjects: [sending, updating('mandate, update', single), ...bothWays(single)],
   },
   {
-    name: 'durable-hot',
-    title: 'Updates of one entity, with ids',
-    ...asRate,
-    subjects: [
-      updating('mandate, 1 caller', { ...hot, callers: 1 }),
-      updating('mandate, 64 callers', hot),
-      ...bothWays(hot),
-    ],
-  },
-  {
     name: 'durable-many',
     title: 'Updates of 1,000 entities, with ids',
-    ...asRate,
+    unit: 'updates/s',
+    better: 'higher',
+    rounds: 3,
     subjects: [...bothWays(many), updating('mandate, 512 callers', many)],
   },
 ]

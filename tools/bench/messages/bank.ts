@@ -45,15 +45,6 @@ export async function bankOn(
   return { client, fleet, internals: (await loadInternals(stage.library)).internalsOf(client) }
 }
 
-/** One `update`, without an id. */
-export async function book({ fleet }: Bank, name: string, { amount, to }: Booking): Promise<void> {
-  await using account = await fleet.open(name)
-  await account.update((state, turn) => {
-    state.balance += to === undefined ? amount : -amount
-    if (to !== undefined) turn.send(fleet.message(to, { amount }))
-  })
-}
-
 /** A message is pending until the member has read the commit of its deletion. */
 export const pendingOf = ({ internals }: Bank): number | undefined => internals.fleets()[0]?.messages?.pending
 
@@ -66,11 +57,6 @@ export async function untilCounted(count: () => number, wanted: number, isDone =
       throw new Error(`It has been stuck at ${count()} of ${wanted} for a minute`)
     await delay(5)
   }
-}
-
-/** Waits until `credits` has reached `wanted`, and all of them are committed. */
-export function untilDrained(bank: Bank, credits: () => number, wanted: number): Promise<void> {
-  return untilCounted(credits, wanted, () => pendingOf(bank) === 0)
 }
 
 /** The committed balances by name, as the state topic has them. */

@@ -1,4 +1,4 @@
-/** Times the longest turn of the event loop in the scenarios of `test/fleet/growth`. */
+/** Times the longest iteration of the event loop in the scenarios of `test/fleet/growth`. */
 import { execFileSync } from 'node:child_process'
 import type { Figures, Scenario } from '../../test/fleet/growth/programs/scenario.js'
 import { projectPath } from '../../test/support/project-root.js'
@@ -34,9 +34,9 @@ function subjectOf(scenario: string, isOptional: boolean): Subject {
   }
 }
 
-export const longestTurn: Measure = {
-  name: 'longest-turn',
-  title: "The longest turn of the event loop with 300,000 entities, without the collector's pauses",
+export const longestIteration: Measure = {
+  name: 'longest-iteration',
+  title: "The longest iteration of the event loop with 300,000 entities, without the collector's pauses",
   unit: 'ms',
   better: 'lower',
   rounds: 5,

@@ -1,17 +1,12 @@
-/** Members of a fleet for the benchmark: in the subject's process, or in one of their own. */
-import { subscribe } from 'node:diagnostics_channel'
-import type { FleetOptions, OwnedEntity } from '../../../src/fleet/index.js'
-import { Fleet } from '../../../src/fleet/index.js'
+/** The topics and the clients of a fleet for the benchmark. */
 import { parseFleetName } from '../../../src/format/fleet/names.js'
 import { fleetPartitions, fleetTopic } from '../../../src/format/fleet/topic.js'
 import { rolePartition } from '../../../src/format/partition.js'
 import { CoordinationClient } from '../../../src/index.js'
-import { diagnosticChannelName } from '../../../src/telemetry/diagnostics.js'
-import { Child } from '../../../test/support/child.js'
 import { kafkaAt } from '../../../test/support/kafkajs.js'
 import { leadersOf } from '../../../test/support/placement.js'
 import { makeTopics } from '../../../test/support/topics.js'
-import { freshName, nameCoordinatedBy } from '../place.js'
+import { freshName } from '../place.js'
 
 /** A fleet with topics of its own. One broker leads its log and `topic`, and coordinates its members: see `place.ts`. */
 export interface Stage {
@@ -45,40 +40,4 @@ export function clientOf(
   Client: typeof CoordinationClient = CoordinationClient,
 ): CoordinationClient {
   return new Client({ kafka: kafkaAt(brokers), topic: coordinationTopic, partitions: 1, memberId, leaseMs })
-}
-
-/** A member that has not joined yet. It takes every vacant entity that it is asked for. */
-export async function memberOn(
-  stage: Stage,
-  options: Pick<FleetOptions<void>, 'start' | 'idleMs'> = {},
-): Promise<{ readonly client: CoordinationClient; readonly fleet: Fleet<void> }> {
-  const client = clientOf(stage, await nameCoordinatedBy(stage.brokers, stage.nodeId, `${stage.fleet}/`))
-  return { client, fleet: new Fleet({ client, name: stage.fleet, placement: 'here', idleMs: 900_000, ...options }) }
-}
-
-/** Starts `peer.ts`, which has not joined yet. */
-export function startPeer(stage: Stage): Child {
-  return Child.start('tools/bench/fleet/peer.js', {
-    arguments: [JSON.stringify(stage)],
-    nodeArguments: ['--expose-gc'],
-  })
-}
-
-/** Opens `count` entities named `PREFIX-NUMBER` at once. */
-export function openAll(fleet: Fleet<void>, prefix: string, count: number, from = 0): Promise<OwnedEntity<void>[]> {
-  return Promise.all(Array.from({ length: count }, (_, index) => fleet.open(`${prefix}-${from + index}`)))
-}
-
-/** Ms on a clock that all processes of the machine share. */
-export function machineNow(): number {
-  return Number(process.hrtime.bigint()) / 1e6
-}
-
-/** Counts the transactions that this process ends. */
-export function watchTransactions(): { count: number } {
-  const ended = { count: 0 }
-  subscribe(diagnosticChannelName('transaction'), () => {
-    ended.count++
-  })
-  return ended
 }
