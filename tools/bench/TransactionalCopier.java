@@ -64,7 +64,7 @@ public final class TransactionalCopier {
           System.out.println(json.writeValueAsString(Map.of("event", "answer", "id", json.readTree(line).get("id").asInt(), "value", pass)));
         }
       } catch (KafkaException failure) {
-        // With quick retries Kafka 4.1 now and then answers INVALID_TXN_STATE, which ends a producer. A new one begins the round again.
+        // With quick retries Kafka 4.1 now and then returns INVALID_TXN_STATE, which ends a producer. A new one begins the round again.
         if (++failures == 10) throw failure;
       }
     }

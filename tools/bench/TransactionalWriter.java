@@ -16,8 +16,8 @@ import org.apache.kafka.common.header.internals.RecordHeader;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * Kafka's own Java producer as a subject of writes.ts: commits one transaction after the other for as long as each JSON line says, and answers
- * the time that each took, in ms.
+ * Kafka's own Java producer as a subject of writes.ts: commits one transaction after the other for as long as each JSON line says, and responds
+ * with the time that each took, in ms.
  */
 public final class TransactionalWriter {
   public static void main(String[] arguments) throws Exception {
@@ -33,7 +33,7 @@ public final class TransactionalWriter {
     }
     List<String> keys = new ArrayList<>();
     for (JsonNode key : setup.get("keys")) keys.add(key.asText());
-    int turn = 0;
+    int sent = 0;
     Map<String, Object> settings = Map.of(
         "bootstrap.servers", setup.get("bootstrap").asText(),
         "transactional.id", setup.get("transactionalId").asText(),
@@ -53,7 +53,7 @@ public final class TransactionalWriter {
           while (startedAt < end) {
             producer.beginTransaction();
             for (int left = records; left > 0; left--) {
-              byte[] key = keys.isEmpty() ? null : keys.get(turn++ % keys.size()).getBytes(UTF_8);
+              byte[] key = keys.isEmpty() ? null : keys.get(sent++ % keys.size()).getBytes(UTF_8);
               producer.send(new ProducerRecord<>(topic, null, key, value, headers.isEmpty() ? null : headers));
             }
             producer.commitTransaction();
@@ -64,7 +64,7 @@ public final class TransactionalWriter {
           System.out.println(json.writeValueAsString(Map.of("event", "answer", "id", command.get("id").asInt(), "value", times)));
         }
       } catch (KafkaException failure) {
-        // With quick retries Kafka 4.1 now and then answers INVALID_TXN_STATE, which ends a producer. A new one begins the round again.
+        // With quick retries Kafka 4.1 now and then returns INVALID_TXN_STATE, which ends a producer. A new one begins the round again.
         if (++failures == 10) throw failure;
       }
     }

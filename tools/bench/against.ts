@@ -1,8 +1,8 @@
 /**
  * Compares two builds of the library by one subject of a measure.
  *
- * Two processes of one build differ by a few per cent for as long as they live, so each round opens a new pair of them. The builds go first by
- * turns.
+ * Two processes of one build differ by a few per cent for as long as they live, so each round opens a new pair of them. The builds alternate in
+ * going first.
  */
 import type { Bench, Measure } from './measure.js'
 import { type Outcome, type Result, resultOf } from './result.js'

@@ -2,7 +2,7 @@
  * The requests that leading a role owes Kafka, one after the other and with nothing around them: what the library's times are compared with.
  *
  * Records, codecs and sockets are the library's. Coordinator and leader are known and connected beforehand, so each step is one round trip. It
- * decides nothing: no rule of succession is asked, no answer is judged, and no lost answer is made good.
+ * decides nothing: no rule of succession is asked, no response is judged, and no lost response is made good.
  */
 import { systemRuntime } from '../../src/base/runtime.js'
 import type { Incarnation } from '../../src/format/headers.js'
@@ -38,7 +38,7 @@ export class BareMember {
   readonly #coordinators = new Map<string, Node>()
   readonly #memberId = parseMemberId('bare')
   readonly #incarnation: Incarnation = { id: new Uint8Array(16), birth: 0n, registeredAt: 0n }
-  /** While the member follows the log: the next offset to read, and the Fetch in flight. */
+  /** While the member tails the log: the next offset to read, and the Fetch in flight. */
   #tailing: { readonly position: bigint; readonly fetched: Promise<void> } | undefined
 
   private constructor(connection: ClusterConnection, leader: Node, topic: string) {
@@ -96,18 +96,18 @@ export class BareMember {
     }
   }
 
-  /** Takes the role from whoever has it; with `expected`, only from the holder of that pair. */
+  /** Takes the role from whoever has it; with `expected`, only from the holder of that producer id and epoch. */
   async bump(role: string, expected: ProducerIdAndEpoch = plain): Promise<BareTerm> {
     const request = { api: 'InitProducerId', transactionalId: role, transactionTimeoutMs: 60_000 } as const
     for (;;) {
-      const answer = await this.#connection.request(
+      const response = await this.#connection.request(
         this.#coordinatorOf(role),
         'work',
         { ...request, ...idAndEpochOf(expected) },
         soon(),
       )
-      if (answer.errorCode === 0) return { role: parseRole(role), idAndEpoch: idAndEpochOf(answer), sequence: 0 }
-      if (!passing.has(answer.errorCode)) throw refused('InitProducerId', answer.errorCode)
+      if (response.errorCode === 0) return { role: parseRole(role), idAndEpoch: idAndEpochOf(response), sequence: 0 }
+      if (!passing.has(response.errorCode)) throw refused('InitProducerId', response.errorCode)
     }
   }
 
@@ -132,9 +132,9 @@ export class BareMember {
   async end(): Promise<bigint> {
     const partitions = [{ partition: 0, currentLeaderEpoch: -1, at: 'latest' }] as const
     const request = { api: 'ListOffsets', topic: this.#topic, partitions } as const
-    const [answer] = (await this.#connection.request(this.#leader, 'work', request, soon())).partitions
-    if (answer?.errorCode !== 0) throw refused('ListOffsets', answer?.errorCode)
-    return answer.offset
+    const [response] = (await this.#connection.request(this.#leader, 'work', request, soon())).partitions
+    if (response?.errorCode !== 0) throw refused('ListOffsets', response?.errorCode)
+    return response.offset
   }
 
   /** Waits at the end of the log, from `position` on, until the next commit marker is there. */
@@ -161,8 +161,8 @@ export class BareMember {
     const sizes = { maxWaitMs: 5_000, minBytes: 1, maxBytes: 1_000_000, partitionMaxBytes: 1_000_000 }
     const partitions = [{ partition: 0, currentLeaderEpoch: -1, offset, lastFetchedEpoch: -1 }]
     const request = { api: 'Fetch', ...sizes, topic: this.#topic, partitions } as const
-    const answer = await this.#connection.request(this.#leader, 'poll', request, soon())
-    const batches = answer.partitions[0]?.batches ?? []
+    const response = await this.#connection.request(this.#leader, 'poll', request, soon())
+    const batches = response.partitions[0]?.batches ?? []
     const last = batches.at(-1)
     return { batches, next: last === undefined ? offset : last.lastOffset + 1n }
   }
@@ -206,8 +206,8 @@ export class BareMember {
     const batch = { ...idAndEpoch, baseSequence, transactional: transactionalId !== null, records: [record] }
     const topics = [{ topic: this.#topic, partitions: [{ partition: 0, batch }] }]
     const request = { api: 'Produce', transactionalId, timeoutMs, topics } as const
-    const answer = await this.#connection.request(this.#leader, 'work', request, soon())
-    const produced = answer.topics[0]?.partitions[0]
+    const response = await this.#connection.request(this.#leader, 'work', request, soon())
+    const produced = response.topics[0]?.partitions[0]
     if (produced?.errorCode !== 0) throw refused('Produce', produced?.errorCode)
     while (this.#tailing !== undefined && this.#tailing.position <= produced.baseOffset) await this.#tailing.fetched
   }
@@ -222,5 +222,5 @@ function idAndEpochOf({ producerId, producerEpoch }: ProducerIdAndEpoch): Produc
 }
 
 function refused(api: string, errorCode: number | undefined): Error {
-  return new Error(`${api} answered ${errorCode}`)
+  return new Error(`${api} returned ${errorCode}`)
 }

@@ -17,15 +17,15 @@ const client = new CoordinationClient({
 })
 const before = process.memoryUsage.rss()
 let highest = before
-const note = (): void => {
+const trackPeak = (): void => {
   highest = Math.max(highest, process.memoryUsage.rss())
 }
-const sampling = setInterval(note, 10)
+const sampling = setInterval(trackPeak, 10)
 const startedAt = performance.now()
 const { holder } = await client.describe(role, { timeoutMs: 120_000 })
 const tookMs = performance.now() - startedAt
 if (holder === undefined) throw new Error(`nobody holds '${role}'`)
 clearInterval(sampling)
-note()
+trackPeak()
 console.log(JSON.stringify({ event: 'read', tookMs, megabytes: (highest - before) / 1e6 }))
 await client.close()

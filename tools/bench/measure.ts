@@ -4,7 +4,7 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
-/** One question with a number for an answer, put to several subjects in turn. */
+/** One figure, measured for several subjects in alternating rounds. */
 export interface Measure {
   /** What `--measure` takes, such as `write-one`. */
   readonly name: string
@@ -30,7 +30,7 @@ export interface Measure {
 }
 
 /**
- * One row of a measure. It runs in a process of its own, which stays open beside those of the other subjects and takes its turn with them: it
+ * One row of a measure. It runs in a process of its own, which stays open beside those of the other subjects and alternates with them: it
  * must be idle between its rounds.
  */
 export interface Subject {

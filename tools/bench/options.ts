@@ -27,7 +27,7 @@ export function usageOf(measures: readonly Measure[]): string {
   return `Usage: npm run bench -- [options]
   --measure NAME  run only this measure; may be repeated, or list several with commas. With a page, only its tables that have the measure
   --subject TEXT  run only the baseline and the rows with this text in their name; may be repeated
-  --rounds N      how often each subject has its turn (default: as often as the measure needs)
+  --rounds N      how many rounds each subject runs (default: as often as the measure needs)
   --brokers 1|3   how many brokers to start (default: the cluster that KAFKA_BROKERS names, else 1)
   --delay MS      add this time to each round trip between two of three brokers; clients are not delayed
   --shrink N      divide the stored entities and the times of the longer measures by N, to try them out; the figures mean nothing

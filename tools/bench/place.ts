@@ -33,7 +33,7 @@ export async function nameCoordinatedBy(
     for (;;) {
       const name = freshName()
       const { errorCode, nodeId } = await findCoordinator(connection, 1, prefix + name)
-      if (errorCode !== 0) throw new Error(`FindCoordinator answered ${errorCode}`)
+      if (errorCode !== 0) throw new Error(`FindCoordinator returned ${errorCode}`)
       if (nodeId === broker) return name
     }
   } finally {

@@ -25,7 +25,7 @@ export class Remote<Commands extends CommandsOf<Commands>> implements AsyncDispo
       return (await this.child.ask({ command, args }, longestCommandMs)).value as Awaited<ReturnType<Commands[Name]>>
     } catch (cause) {
       // The message of the cause lists all arguments, which may be 10,000 names.
-      throw new Error(`A member did not answer '${command}'\n${this.child.stderr}`, { cause })
+      throw new Error(`A member did not respond to '${command}'\n${this.child.stderr}`, { cause })
     }
   }
 

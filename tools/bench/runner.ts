@@ -1,5 +1,5 @@
 /**
- * Runs subjects of a measure, each in a process of its own, and lets them take turns.
+ * Runs subjects of a measure, each in a process of its own, and alternates their rounds.
  */
 import { whenAborted } from '../../src/base/linked-signal.js'
 import { Child } from '../../test/support/child.js'
@@ -77,7 +77,7 @@ function start(measure: Measure, index: number): Child {
   return Child.start('tools/bench/subject.js', { arguments: [measure.name, `${index}`] })
 }
 
-/** Resolves with what the subject answered. A failure excludes the subject and ends its process. */
+/** Resolves with the subject's response. A failure excludes the subject and ends its process. */
 async function ask(entry: Entry, command: Command, signal: AbortSignal): Promise<unknown> {
   signal.throwIfAborted()
   const { child } = entry

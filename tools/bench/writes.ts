@@ -172,7 +172,7 @@ function javaClient(load: Load): Subject {
       const write: Writer = async (ms) => {
         const { value } = await child.ask({ ms })
         if (Array.isArray(value)) return value
-        throw new Error(`TransactionalWriter answered ${JSON.stringify(value)}`)
+        throw new Error(`TransactionalWriter returned ${JSON.stringify(value)}`)
       }
       return await inTransactions(load, write, async () => {
         child.endInput()

@@ -14,7 +14,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * A member as other ports of the format make one: Kafka's own Java producer under the role's transactional id, told what to do in JSON lines.
  *
  * Arguments: bootstrap servers, role, member id. On a cluster of transaction.version 2 its epoch rises with each transaction, and its
- * leases go on naming the pair that it minted. It contends by no rules of its own: the test decides.
+ * leases go on naming the token of its epoch bump. It contends by no rules of its own: the test decides.
  */
 public final class JavaMember {
   private static final ObjectMapper JSON = new ObjectMapper();
@@ -22,7 +22,7 @@ public final class JavaMember {
   private final KafkaProducer<byte[], byte[]> plain;
   private final String role;
   private final String member;
-  private ProducerPair minted;
+  private ProducerPair token;
 
   private JavaMember(String bootstrap, String role, String member) {
     this.role = role;
@@ -52,13 +52,13 @@ public final class JavaMember {
     self.producer.close(java.time.Duration.ZERO);
   }
 
-  /** Does one command; what it answers is a token ("producerId:epoch"), an offset, or nothing. */
+  /** Does one command; what it returns is a token ("producerId:epoch"), an offset, or nothing. */
   private Object run(JsonNode command) throws Exception {
     switch (command.get("do").asText()) {
       case "init" -> {
         producer.initTransactions();
-        minted = ProducerPair.of(producer);
-        return minted.toString();
+        token = ProducerPair.of(producer);
+        return token.toString();
       }
       case "token" -> {
         return ProducerPair.of(producer).toString();
@@ -76,7 +76,7 @@ public final class JavaMember {
         byte[] name = member.getBytes("UTF-8");
         long now = System.currentTimeMillis();
         ByteBuffer value = ByteBuffer.allocate(30 + name.length).putShort((short) 0).putShort((short) name.length).put(name);
-        value.putLong(minted.producerId()).putShort(minted.epoch()).putLong(now).putLong(now + command.get("leaseMs").asLong());
+        value.putLong(token.producerId()).putShort(token.epoch()).putLong(now).putLong(now + command.get("leaseMs").asLong());
         return send(producer, command, key((short) 1, ""), value.array());
       }
       case "resign" -> {

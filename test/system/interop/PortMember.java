@@ -29,14 +29,14 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * A member that contends by the rules which the ports of the format share, on Kafka's own Java consumer and producer.
  *
  * One argument, a JSON object: bootstrap, topic, partition, role, memberId, leaseMs, renewMs, staggerMs, commands and writeEveryMs;
- * events on standard output and commands on standard input are JSON lines (group-member.ts says which). It mints once per term, as the
- * ports do, and its leases go on naming the minted pair while its epoch rises with each commit on transaction.version 2. It knows
- * nothing of this library: whatever that relies on beside the frozen bytes shows here as a fault.
+ * events on standard output and commands on standard input are JSON lines (group-member.ts says which). It bumps the epoch once
+ * per term, as the ports do. Its leases go on naming that token while its epoch rises with each commit on transaction.version 2.
+ * It knows nothing of this library: whatever that relies on beside the frozen bytes shows here as a fault.
  */
 public final class PortMember {
   private static final ObjectMapper JSON = new ObjectMapper();
   private static final long LONGEST_POLL_MS = 1_000;
-  /** After a lost or refused term, so that two members that both have cause to mint do not fence each other in a tight loop. */
+  /** After a lost or refused term, so that two members that both have cause to challenge do not fence each other in a tight loop. */
   private static final long PAUSE_MS = 100;
 
   private final String bootstrap;
@@ -58,7 +58,7 @@ public final class PortMember {
   private boolean stopped;
   private long registeredAtOffset = -1;
   private long notBefore;
-  /** The minted pair of the term that this member leads. */
+  /** The token of the term that this member leads. */
   private ProducerPair leading;
   private long renewAt;
   private long writeAt;
@@ -93,7 +93,7 @@ public final class PortMember {
       input.setDaemon(true);
       input.start();
       say("ready", Map.of());
-      while (!self.stopped) self.turn();
+      while (!self.stopped) self.step();
       System.exit(0);
     } catch (Throwable failure) {
       failure.printStackTrace();
@@ -196,14 +196,14 @@ public final class PortMember {
     return status;
   }
 
-  // Following and deciding
+  // Tailing and deciding
 
-  /** One turn: commands, what the partition has to tell, and at most one act. */
-  private void turn() {
+  /** One step: commands, what the partition has to tell, and at most one act. */
+  private void step() {
     try {
       for (JsonNode command = asked.poll(); command != null; command = asked.poll()) obey(command);
       if (stopped) return;
-      follow(Math.max(0, Math.min(untilAct(), LONGEST_POLL_MS)));
+      tail(Math.max(0, Math.min(untilAct(), LONGEST_POLL_MS)));
       if (untilAct() > 0) return;
       if (leading == null) {
         readToEnd();
@@ -211,20 +211,20 @@ public final class PortMember {
       }
       act();
     } catch (WakeupException aCommandCame) {
-      // The next turn takes it.
+      // The next step takes it.
     } catch (KafkaException failure) {
       complain(failure);
     }
   }
 
-  private void follow(long waitMs) {
+  private void tail(long waitMs) {
     for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Duration.ofMillis(waitMs))) fold.apply(record);
   }
 
   /** To the last stable offset of now; an empty poll ends nothing. */
   private void readToEnd() {
     long end = consumer.endOffsets(List.of(partition)).get(partition);
-    while (consumer.position(partition) < end) follow(LONGEST_POLL_MS);
+    while (consumer.position(partition) < end) tail(LONGEST_POLL_MS);
   }
 
   /** Milliseconds until there is something to do by what is known now; zero or less is at once. */
@@ -235,7 +235,7 @@ public final class PortMember {
     Registered own = fold.registrations.get(me);
     // Its registration is written and not read yet.
     if (!contends || own == null) return LONGEST_POLL_MS;
-    return Math.max(slot(own), notBefore) - now;
+    return Math.max(challengeAt(own), notBefore) - now;
   }
 
   /** A member registers only if the roster lacks it: at first, and when its registration was deleted. */
@@ -244,8 +244,8 @@ public final class PortMember {
     return registeredAtOffset < 0 || registeredAtOffset < consumer.position(partition);
   }
 
-  /** The instant from which it may mint, by its wall clock. */
-  private long slot(Registered own) {
+  /** The instant from which it may bump the epoch, by its wall clock. */
+  private long challengeAt(Registered own) {
     Lease lease = fold.lease;
     // Live, it is taken back at once; expired, its holder is the first.
     if (lease != null && lease.holder.equals(me)) return 0;
@@ -333,7 +333,7 @@ public final class PortMember {
     say("wrote", Map.of("n", n, "token", leading.toString()));
   }
 
-  /** One record in a transaction of its own. A commit without an answer is asked again until the lease is over. */
+  /** One record in a transaction of its own. A commit without a response is asked again until the lease is over. */
   private void transact(ProducerRecord<byte[], byte[]> record) {
     long giveUpAt = System.currentTimeMillis() + leaseMs;
     producer.beginTransaction();

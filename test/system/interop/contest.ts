@@ -20,8 +20,8 @@ export const shortLease: Timings = { leaseMs: 3_000, renewMs: 700, staggerMs: 50
 /** Where terms end by crashes alone: while other processes start, a leader may stand still for 2 s and renew for another. */
 export const steadyLease: Timings = { ...shortLease, leaseMs: 6_000 }
 /**
- * For a queue whose order is judged. A fresh JVM takes up to half a second from its slot to its first lease, more on a busy machine,
- * and mints even where the next in the queue has led meanwhile.
+ * For a queue whose order is judged. A fresh JVM takes up to half a second from its challenge time to its first lease, more on a busy machine,
+ * and bumps the epoch even where the next in the queue has led meanwhile.
  */
 export const longTurns: Timings = { ...steadyLease, staggerMs: steadyLease.leaseMs }
 
@@ -45,7 +45,7 @@ export class Contest {
     this.observer = new CoordinationClient({ kafka, topic: this.topic, memberId: 'observer' })
   }
 
-  /** Makes the topics; the observer follows the role from before its first record. End it by `close`. */
+  /** Makes the topics; the observer tails the role from before its first record. End it by `close`. */
   static async open(bootstrap: readonly string[]): Promise<Contest> {
     const contest = new Contest(bootstrap, await guardedTopic(bootstrap))
     await contest.observer.describe(contest.role)

@@ -55,7 +55,7 @@ function run(): Doctored {
     }
     const authority = rises ? 'unknown' : 'current'
     made.observations.push({ startedAt: at + 1, endedAt: at + 2, token, authority })
-    // Minted over, and not led yet.
+    // A challenger has bumped the epoch, and does not lead yet.
     made.observations.push({ startedAt: at + 990, endedAt: at + 995, token, authority: 'superseded' })
   }
   return made
@@ -83,7 +83,7 @@ const doctorings: readonly (readonly [name: string, doctor: (run: Doctored) => v
   ],
   ['a write under a token that never led', ({ leases }) => void leases.splice(1, 1), /of a token that never led/],
   [
-    "a write under its successor's pair",
+    "a write under its successor's epoch",
     (doctored) => {
       doctored.commands[7] = { ...command(doctored, 7), producerEpoch: 20 }
     },

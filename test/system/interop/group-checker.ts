@@ -10,7 +10,7 @@ import { type RoleInLog, tokensInOrder } from '../../support/coordination-topic.
 import type { RawRecord } from '../../support/raw-log.js'
 import type { Written } from './group-member.js'
 
-/** One answer of an observer; its instants are of the wall clock that records are stamped by. */
+/** One status that an observer reported; its instants are of the wall clock that records are stamped by. */
 export interface Observation {
   readonly startedAt: number
   readonly endedAt: number
@@ -96,8 +96,8 @@ function olderAfterNewer(commands: readonly Command[], order: Order): readonly s
 }
 
 /**
- * Ours are written under the token itself; others' under their token's producer id, at an epoch from the minted one to below that of
- * the next token: from there on it is the successor's pair.
+ * Ours are written under the token itself; others' under their token's producer id, at an epoch from the token's own to below that of
+ * the next token: from there on it is the successor's epoch.
  */
 function underAnotherEpoch(commands: readonly Command[], order: Order, ours: ReadonlySet<string>): readonly string[] {
   return commands.flatMap((command) => {

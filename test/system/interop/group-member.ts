@@ -34,9 +34,9 @@ export interface Written {
 }
 
 export type GroupCommand =
-  /** Answers its own view of the role. */
+  /** Returns its own view of the role. */
   | { readonly do: 'status' }
-  /** Answers `resigned` once the lease's tombstone is committed; it does not contend until `contend`. */
+  /** Returns `resigned` once the lease's tombstone is committed; it does not contend until `contend`. */
   | { readonly do: 'resign' }
   | { readonly do: 'contend' }
   /**
@@ -80,7 +80,7 @@ export class GroupMember {
     running.add(this)
   }
 
-  /** Starts it; it contends from then on. Resolves when it follows the partition. */
+  /** Starts it; it contends from then on. Resolves when it tails the partition. */
   static async start(implementation: Implementation, setup: GroupMemberSetup): Promise<GroupMember> {
     const program = implementation === 'mandate' ? ownProgram() : await portProgram(implementation)
     const child = Child.run(setup.memberId, program.command, [...program.arguments, JSON.stringify(setup)])

@@ -17,13 +17,13 @@ export class GroupTerms {
   readonly #waiters = new Set<() => void>()
   #newest: GroupTerm | undefined
 
-  /** A member that does not lead for `longestMs` is not followed any further. */
+  /** A member that does not lead for `longestMs` is no longer tracked. */
   constructor(longestMs: number) {
     this.#longestMs = longestMs
   }
 
-  /** Takes note of every term of the member, until its process ends. */
-  follow(by: GroupMember): void {
+  /** Records every term of the member, until its process ends. */
+  track(by: GroupMember): void {
     const next = (): void => {
       by.leads(this.#longestMs).then(
         (leading) => {

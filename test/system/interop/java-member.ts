@@ -10,9 +10,9 @@ import { javaProgram } from './port-program.js'
 
 /** What it can be told; `partition` is 0 by default. Transactions are begun and ended by command. */
 export type JavaCommand =
-  /** InitProducerId; answers the minted token, which `lease` claims from then on. */
+  /** InitProducerId; returns the new token, which `lease` claims from then on. */
   | { readonly do: 'init' }
-  /** Answers the token that its producer uses now. */
+  /** Returns the token that its producer uses now. */
   | { readonly do: 'token' }
   | { readonly do: 'begin' | 'commit' | 'abort' }
   | {

@@ -1,8 +1,8 @@
 /**
- * A mixed group of all implementations through many take-overs, crashes and resignations in turn, while every leader writes and an observer of
+ * A mixed group of all implementations through many take-overs, crashes and resignations, while every leader writes and an observer of
  * ours describes: then the raw log must show that the role's terms did not mix, and that nobody was told anything else.
  *
- * Some take-overs come unasked: ports challenge after a resignation whatever their rank, so two may mint, and the first one's term
+ * Some take-overs come unasked: ports challenge after a resignation whatever their rank, so two may bump the epoch, and the first one's term
  * ends at once. That is theirs to have; whose writes count must be as clear as ever, so the checker forgives nothing for it.
  */
 import { setTimeout as delay } from 'node:timers/promises'
@@ -61,7 +61,7 @@ describe.each(kinds())('mixed group: $name', ({ name, kind }) => {
           const member = await contest.start(implementation, memberId, shortLease)
           living.add(member)
           everyone.push(member)
-          terms.follow(member)
+          terms.track(member)
         }
         for (const [memberId, implementation] of group) await start(memberId, implementation)
         const watching = watch(contest)
@@ -171,7 +171,7 @@ function watch(contest: Contest): Watch {
 
 /**
  * Prints how long each kind of take-over took: from the call of a resignation, and from the deadline of a dead leader's last lease. Who
- * led before that deadline had minted before the leader was dead.
+ * led before that deadline had bumped the epoch before the leader was dead.
  */
 function report(name: string, done: readonly TakeOver[], role: RoleInLog, observations: readonly Observation[]): void {
   const times = new Map<string, number[]>()

@@ -20,7 +20,7 @@ import { JavaMember } from './java-member.js'
 import type { Port } from './port-program.js'
 import { describeWithPorts, ports } from './port-program.js'
 
-/** As this library, kafka-clients and franz-go name the refusal of a pair that is not the newest. */
+/** As this library, kafka-clients and franz-go name the refusal of an epoch that is not the newest. */
 const fencedNames = /^(FENCED|ProducerFenced|InvalidProducerEpoch|PRODUCER_FENCED|INVALID_PRODUCER_EPOCH)/
 const handOvers = rounds(2, 20)
 /** The short form has the crashes of the queue. */
@@ -48,7 +48,7 @@ describe.each(kinds())('mixed pairs: $name', ({ name, kind }) => {
         await contest.untilQueue(['theirs'])
         const toTheirs: number[] = []
         const toOurs: number[] = []
-        for (let turn = 0; turn < handOvers; turn++) {
+        for (let round = 0; round < handOvers; round++) {
           await ours.hasWritten(led.at(-1) ?? '', 2)
           const toThem = Date.now()
           const [next] = await Promise.all([theirs.leads(), ours.call({ do: 'resign' })])
@@ -61,8 +61,8 @@ describe.each(kinds())('mixed pairs: $name', ({ name, kind }) => {
           const [back] = await Promise.all([ours.leads(), theirs.call({ do: 'resign' })])
           toOurs.push(back.at - toUs)
           led.push(back.token)
-          // A lease that is committed, and whose marker is not written yet, is none to a reader up to the last stable offset: it would mint
-          // at once. The next transaction begins only behind the marker.
+          // A lease that is committed, and whose marker is not written yet, is none to a reader up to the last stable offset.
+          // It would bump the epoch at once. The next transaction begins only behind the marker.
           await ours.hasWritten(back.token, 1)
           await theirs.call({ do: 'contend' })
         }
@@ -84,7 +84,7 @@ describe.each(kinds())('mixed pairs: $name', ({ name, kind }) => {
         let ours = await contest.start('mandate', 'ours', steadyLease)
         led.push((await ours.leads()).token)
         let theirs = await contest.start(port, 'theirs', steadyLease)
-        for (let turn = 0; turn < crashes; turn++) {
+        for (let round = 0; round < crashes; round++) {
           await contest.untilQueue(['theirs'])
           await ours.kill()
           const next = await theirs.leads()
@@ -121,7 +121,7 @@ describe.each(kinds())('mixed pairs: $name', ({ name, kind }) => {
           if (deposed !== 'mandate') await old.child.next('registered')
           old.child.continue()
           const reason = await old.loses(before.token)
-          // Where the stop fell between a request and its answer, ours may notice its own deadline first.
+          // Where the stop fell between a request and its response, ours may notice its own deadline first.
           if (reason !== 'LEASE_EXPIRED') expect(reason).toMatch(fencedNames)
           await next.hasWritten(after.token, Number(next.said('wrote').at(-1)?.n ?? 0) + 3)
 
@@ -244,7 +244,7 @@ describe.each(kinds())('mixed pairs: $name', ({ name, kind }) => {
         const ours = await contest.start('mandate', 'ours', longLease)
         await contest.untilQueue(['ours'])
         const [led] = await Promise.all([ours.leads(), theirs.call({ do: 'resign' })])
-        // Behind the lease's marker, or the port sees none and mints.
+        // Behind the lease's marker, or the port sees none and bumps the epoch.
         await ours.hasWritten(led.token, 1)
         await theirs.call({ do: 'contend' })
         // One that has watched, and one that reads all of it now.

@@ -1,4 +1,4 @@
-/** Release 0.5.0 and the current build take turns as the owner of a deadly message, and go on with each other's search. */
+/** Release 0.5.0 and the current build alternate as the owner of a deadly message, and go on with each other's search. */
 import { beforeAll, describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { Child } from '../../support/child.js'
@@ -17,13 +17,13 @@ describe.each(kinds())('$name', ({ kind }) => {
     const liveClient = useLiveClients(cluster)
     beforeAll(() => prepareServices(timersRelease, program))
 
-    test.for([0, 1])('blame it alone, if the release is owner %i and each second after', async (turn, context) => {
+    test.for([0, 1])('blame it alone, if the release is owner %i and each second after', async (first, context) => {
       const brokers = cluster().bootstrap
       const [topic, name, output] = [freshName('coordination'), freshName('mortal'), await guardedTopic(brokers)]
       const setup = JSON.stringify({ brokers, topic, name, output, memberId: 'pod-0' })
       let deaths = 0
       const start = (): Child => {
-        const started = Child.start(pathIn(deaths % 2 === turn ? timersRelease : 'current', program), {
+        const started = Child.start(pathIn(deaths % 2 === first ? timersRelease : 'current', program), {
           arguments: [setup],
         })
         context.onTestFinished(async () => void (await started.kill()))

@@ -32,8 +32,8 @@ describe.each(kinds())('$name', ({ kind }) => {
 
       /** Asks one pod after another until one owns the loan. */
       const call = async (entity: string): Promise<void> => {
-        for (let turn = 0; ; turn++) {
-          const { value, code, error } = await (pods[turn % pods.length] as Child).ask({ entity })
+        for (let attempt = 0; ; attempt++) {
+          const { value, code, error } = await (pods[attempt % pods.length] as Child).ask({ entity })
           await delay(50)
           signal.throwIfAborted()
           if (code === 'NOT_OWNER') continue

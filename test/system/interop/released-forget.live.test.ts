@@ -6,7 +6,7 @@ import { useLiveClients } from '../../support/live.js'
 import { discardMembersAfterEach, historyTopic, Member, seenWaiting } from '../../support/live-member.js'
 import { buildOlder, lastRelease, olderPath } from './older-build.js'
 
-/** The standbys' turns are further apart than a test may take. */
+/** The standbys' challenge times are further apart than a test may take. */
 const lease = { leaseMs: 900_000, staggerMs: 900_000 }
 
 beforeAll(() => buildOlder(lastRelease))

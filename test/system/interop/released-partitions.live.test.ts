@@ -60,19 +60,19 @@ async function listening(): Promise<{ server: Server; url: string }> {
 
 describe.each(kinds())('$name', ({ kind }) => {
   describeWithKafka('release 0.3.0 and a fleet by partition', kind, (cluster) => {
-    /** A process of the fleet `name`. It answers a request for `/ENTITY` with its id and the balance after a debit. */
+    /** A process of the fleet `name`. It responds to a request for `/ENTITY` with its id and the balance after a debit. */
     async function pod(library: Library, name: string, options: Options = {}): Promise<Pod> {
       const memberId = freshName('pod')
       const { server, url } = await listening()
       const client = new library.CoordinationClient({ kafka: kafkaAt(cluster().bootstrap), memberId })
       onTestFinished(() => client.close())
       const fleet = new library.Fleet<undefined, Wallet>({ client, name, address: url, ...options })
-      const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+      const respond = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
         const entity = request.url?.slice(1) ?? ''
         if (await fleet.forward(entity, request, response)) return
         response.end(`${memberId} ${await debit({ fleet }, entity).catch(String)}`)
       }
-      server.on('request', (request, response) => void answer(request, response))
+      server.on('request', (request, response) => void respond(request, response))
       return { memberId, client, fleet, url }
     }
 
@@ -138,9 +138,9 @@ describe.each(kinds())('$name', ({ kind }) => {
       const a = await joined(current, name, byPartition)
       await Promise.all(oneInEach.map((entity) => eventually(() => debit(a, entity, 'first'))))
       const unreadable: unknown[] = []
-      const note = (message: unknown): void => void unreadable.push(message)
-      subscribe('mandate:unreadable-record', note)
-      onTestFinished(() => void unsubscribe('mandate:unreadable-record', note))
+      const record = (message: unknown): void => void unreadable.push(message)
+      subscribe('mandate:unreadable-record', record)
+      onTestFinished(() => void unsubscribe('mandate:unreadable-record', record))
       expect(await gateway.fleet.members()).toHaveLength(1)
       const b = await joined(current, name, byPartition)
       await eventually(async () => expect(await gateway.fleet.members()).toMatchObject([{ owned: 2 }, { owned: 2 }]))

@@ -17,10 +17,10 @@ const placements = ['partition', 'load'] as const
 /** Asks one service after another until one owns the entity. Any other error is the caller's. */
 async function enter(services: () => readonly Service[], ledger: string, entity: string, entry: Entry = {}) {
   const deadline = performance.now() + patient.timeout
-  for (let turn = 0; ; turn++) {
+  for (let attempt = 0; ; attempt++) {
     try {
       return await services()
-        .at(turn % services().length)
+        .at(attempt % services().length)
         ?.call('work', 'enter', ledger, entity, entry)
     } catch (error) {
       if (Object(error).code !== 'NOT_OWNER' || performance.now() > deadline) throw error

@@ -19,7 +19,7 @@ async function start(bench: Bench, way: Way) {
   const owner = new Remote<Commands>('calls/owner', {})
   const send = await way.connect(bench, owner, balances.length)
   let calls = 0
-  // The step is a prime, so every account has its turn.
+  // The step is a prime, so the calls reach every account.
   const deposit = (at = (calls * 7_919) % balances.length): Promise<unknown> => {
     calls += 1
     balances[at] = (balances[at] ?? 0) + 1

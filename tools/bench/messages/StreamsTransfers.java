@@ -29,7 +29,7 @@ import org.apache.kafka.streams.state.Stores;
 
 /**
  * Kafka Streams as a subject of transfers.ts: a debit in the store, a repartition, and a credit in the same store. A JSON line
- * with `credited` is answered when so many credits are committed, and any other with the balances.
+ * with `credited` gets its response when so many credits are committed, and any other with the balances.
  */
 public final class StreamsTransfers {
   static final ObjectMapper json = new ObjectMapper();

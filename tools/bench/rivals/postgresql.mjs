@@ -17,12 +17,12 @@ export async function open({ address, leaseMs }) {
       isOpen = false
     })
     await client.connect()
-    // A session answers one query at a time.
+    // A session runs one query at a time.
     let last = Promise.resolve()
     const query = (text, values) => {
-      const answer = last.then(() => client.query(text, values))
-      last = answer.catch(() => {})
-      return answer
+      const response = last.then(() => client.query(text, values))
+      last = response.catch(() => {})
+      return response
     }
     const heartbeat = setInterval(() => void query('select').catch(() => {}), leaseMs / 3)
     const session = {

@@ -13,7 +13,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
  * Kafka's own Java producers as a subject of roles-at-once.ts, each with a thread. For each JSON line, all commit its value at once.
- * The answer has the ms until each had committed.
+ * The response has the ms until each had committed.
  */
 public final class BurstWriter {
   public static void main(String[] arguments) throws Exception {

@@ -53,7 +53,7 @@ public final class SteadyCopier {
           producer.commitTransaction();
         }
       } catch (KafkaException failure) {
-        // With quick retries Kafka 4.1 now and then answers INVALID_TXN_STATE, which ends a producer.
+        // With quick retries Kafka 4.1 now and then returns INVALID_TXN_STATE, which ends a producer.
         if (++failures == 10) throw failure;
       }
     }

@@ -15,7 +15,7 @@ const (
 	longestName      = 249
 )
 
-// token is a pair that InitProducerId answered.
+// token is the producer id and epoch that InitProducerId returned.
 type token struct {
 	producerID int64
 	epoch      int16

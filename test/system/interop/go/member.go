@@ -19,10 +19,10 @@ type fatal struct{ error }
 
 // member contends for the role and leads it. One goroutine, `run`, does all of its writing, so that transactions follow one another.
 type member struct {
-	given    settings
-	plain    *kgo.Client // Reads, and writes registrations.
-	follower *follower
-	// Commands other than `status`, which is answered at once.
+	given  settings
+	plain  *kgo.Client // Reads, and writes registrations.
+	tailer *tailer
+	// Commands other than `status`, which gets its response at once.
 	commands chan command
 
 	contending bool
@@ -45,7 +45,7 @@ func newMember(given settings) (*member, error) {
 	return &member{
 		given:      given,
 		plain:      plain,
-		follower:   newFollower(plain, given),
+		tailer:     newTailer(plain, given),
 		commands:   make(chan command, 16),
 		contending: true,
 	}, nil
@@ -104,7 +104,7 @@ func (m *member) step(ctx context.Context) (wake time.Time, changed <-chan struc
 }
 
 func (m *member) decide() (next action, at int64, seen <-chan struct{}) {
-	seen = m.follower.look(func(state *roleState) {
+	seen = m.tailer.look(func(state *roleState) {
 		next, at = state.decide(m.given.MemberID, time.Now().UnixMilli(), m.given.StaggerMs)
 	})
 	return next, at, seen
@@ -113,13 +113,13 @@ func (m *member) decide() (next action, at int64, seen <-chan struct{}) {
 func (m *member) catchUp(ctx context.Context) error {
 	bounded, cancel := context.WithTimeout(ctx, m.given.lease())
 	defer cancel()
-	return m.follower.catchUp(bounded)
+	return m.tailer.catchUp(bounded)
 }
 
 // lead renews when it is time, and writes when it is time and nothing else is.
 func (m *member) lead(ctx context.Context) (wake time.Time, changed <-chan struct{}, err error) {
 	isRegistered := false
-	changed = m.follower.look(func(state *roleState) {
+	changed = m.tailer.look(func(state *roleState) {
 		_, isRegistered = state.registrations[m.given.MemberID]
 	})
 	now := time.Now()
@@ -163,24 +163,24 @@ func (m *member) register(ctx context.Context) error {
 		return fmt.Errorf("registering: %w", err)
 	}
 	say("registered", fields{"offset": text(record.Offset)})
-	return m.follower.passed(bounded, record.Offset+1)
+	return m.tailer.passed(bounded, record.Offset+1)
 }
 
-// challenge mints, writes the first lease and leads; whoever is fenced on the way has lost the race, and nothing else.
+// challenge bumps the epoch, writes the first lease and leads; whoever is fenced on the way has lost the race, and nothing else.
 func (m *member) challenge(ctx context.Context) error {
 	bounded, cancel := context.WithTimeout(ctx, m.given.lease())
 	defer cancel()
-	minted, err := mint(bounded, m.given)
+	bumped, err := bumpEpoch(bounded, m.given)
 	if err != nil {
 		return classified(err)
 	}
-	if err := minted.renew(ctx); err != nil {
-		minted.producer.Close()
-		return fmt.Errorf("first lease under %s: %w", minted.token, err)
+	if err := bumped.renew(ctx); err != nil {
+		bumped.producer.Close()
+		return fmt.Errorf("first lease under %s: %w", bumped.token, err)
 	}
 	now := time.Now()
-	m.term, m.renewAt, m.writeAt = minted, now.Add(m.given.renew()), now
-	say("leading", fields{"token": minted.token.String(), "at": now.UnixMilli()})
+	m.term, m.renewAt, m.writeAt = bumped, now.Add(m.given.renew()), now
+	say("leading", fields{"token": bumped.token.String(), "at": now.UnixMilli()})
 	return nil
 }
 
@@ -204,7 +204,7 @@ func (m *member) end() {
 	m.term = nil
 }
 
-// obey answers one command, and says whether it was the last.
+// obey responds to one command, and says whether it was the last.
 func (m *member) obey(ctx context.Context, told command) (stop bool) {
 	switch told.Do {
 	case "resign":
@@ -240,7 +240,7 @@ func (m *member) resign(ctx context.Context, told command) {
 // status is the member's own fold, as it is now.
 func (m *member) status() fields {
 	status := fields{"holder": nil, "token": nil, "term": nil, "deadline": nil}
-	m.follower.look(func(state *roleState) {
+	m.tailer.look(func(state *roleState) {
 		if lease := state.lease; lease != nil {
 			status["holder"], status["token"] = lease.member, lease.token.String()
 			status["term"], status["deadline"] = text(state.term), text(lease.deadline)

@@ -92,19 +92,19 @@ func (s *roleState) decide(self string, now, staggerMs int64) (action, int64) {
 		return register, now
 	}
 	if s.lease != nil && s.lease.member == self && now < s.lease.deadline {
-		return challenge, now // A live lease in my name that I do not hold: mint again at once.
+		return challenge, now // A live lease in my name that I do not hold: bump the epoch again at once.
 	}
-	slot := registered.registeredAt
+	challengeAt := registered.registeredAt
 	switch {
 	case s.lease == nil:
-		slot += s.rank(self) * staggerMs
+		challengeAt += s.rank(self) * staggerMs
 	case s.lease.member == self:
-		slot = s.lease.deadline
+		challengeAt = s.lease.deadline
 	default:
-		slot = s.lease.deadline + s.rank(self)*staggerMs
+		challengeAt = s.lease.deadline + s.rank(self)*staggerMs
 	}
-	if now >= slot {
-		return challenge, slot
+	if now >= challengeAt {
+		return challenge, challengeAt
 	}
-	return wait, slot
+	return wait, challengeAt
 }

@@ -36,7 +36,7 @@ func mustJSON(value any) []byte {
 
 func text(value int64) string { return strconv.FormatInt(value, 10) }
 
-// command is one line of standard input; it is answered once.
+// command is one line of standard input; it gets one response.
 type command struct {
 	ID json.Number `json:"id"`
 	Do string      `json:"do"`

@@ -14,9 +14,9 @@ import (
 // abortTimeout bounds the tidying after a failure: the transaction's own timeout ends what it cannot.
 const abortTimeout = 5 * time.Second
 
-// term is a producer under the role's transactional id with the pair that it minted. A fenced one is dead: each term has its own. Where
+// term is a producer under the role's transactional id with the token of its epoch bump. A fenced one is dead: each term has its own. Where
 // the cluster runs transaction.version 2 the coordinator raises the producer's epoch at each end of a transaction; the leases go on
-// naming the minted pair.
+// naming that token.
 type term struct {
 	producer *kgo.Client
 	given    settings
@@ -24,8 +24,8 @@ type term struct {
 	written  int64 // Guarded records committed in it.
 }
 
-// mint makes the producer and asks for the pair: once, and before anything else, since a franz-go client mints at its first need.
-func mint(ctx context.Context, given settings) (*term, error) {
+// bumpEpoch makes the producer and asks for its producer id and epoch. It does so first, because franz-go bumps the epoch at its first need.
+func bumpEpoch(ctx context.Context, given settings) (*term, error) {
 	producer, err := kgo.NewClient(append(given.options(),
 		kgo.TransactionalID(given.Role),
 		kgo.TransactionTimeout(given.lease()),
@@ -36,7 +36,7 @@ func mint(ctx context.Context, given settings) (*term, error) {
 	producerID, epoch, err := producer.ProducerID(ctx)
 	if err != nil {
 		producer.Close()
-		return nil, fmt.Errorf("minting: %w", err)
+		return nil, fmt.Errorf("bumping the epoch: %w", err)
 	}
 	return &term{producer: producer, given: given, token: token{producerID, epoch}}, nil
 }
@@ -71,7 +71,7 @@ func (t *term) write(ctx context.Context) error {
 }
 
 // transact commits one record in a transaction of its own. Like the other Go port it has no deadline of its own: it asks until the
-// broker answers. Any failure ends the term, so the producer is never used again.
+// broker responds. Any failure ends the term, so the producer is never used again.
 func (t *term) transact(ctx context.Context, record *kgo.Record) error {
 	if err := t.producer.BeginTransaction(); err != nil {
 		return err
@@ -94,7 +94,7 @@ func (t *term) abort(ctx context.Context) {
 	}
 }
 
-// isFenced tells the broker's word that somebody minted after this producer.
+// isFenced tells the broker's word that somebody bumped the epoch after this producer.
 func isFenced(err error) bool {
 	return errors.Is(err, kerr.ProducerFenced) || errors.Is(err, kerr.InvalidProducerEpoch) || errors.Is(err, kerr.InvalidProducerIDMapping)
 }

@@ -1,6 +1,6 @@
 /**
  * One client of any build, with any way to reach Kafka. Its arguments are the path of the build's entry point, and the
- * client's options as JSON. It answers the commands of `Child.ask`, and says `lost` for each term that it did not resign.
+ * client's options as JSON. It responds to the commands of `Child.ask`, and says `lost` for each term that it did not resign.
  */
 import { subscribe } from 'node:diagnostics_channel'
 import { createInterface } from 'node:readline'

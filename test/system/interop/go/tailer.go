@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// follower reads the role's partition from its beginning, read_committed, for as long as the member lives.
-type follower struct {
+// tailer reads the role's partition from its beginning, read_committed, for as long as the member lives.
+type tailer struct {
 	client    *kgo.Client
 	topic     string
 	partition int32
@@ -23,8 +23,8 @@ type follower struct {
 	changed  chan struct{}
 }
 
-func newFollower(client *kgo.Client, given settings) *follower {
-	return &follower{
+func newTailer(client *kgo.Client, given settings) *tailer {
+	return &tailer{
 		client:    client,
 		topic:     given.Topic,
 		partition: given.Partition,
@@ -33,52 +33,52 @@ func newFollower(client *kgo.Client, given settings) *follower {
 	}
 }
 
-// run follows for ever. It returns only with what no port goes on after.
-func (f *follower) run(ctx context.Context) error {
+// run tails the partition for ever. It returns only with what no port goes on after.
+func (t *tailer) run(ctx context.Context) error {
 	for {
-		fetches := f.client.PollFetches(ctx)
+		fetches := t.client.PollFetches(ctx)
 		fetches.EachError(func(topic string, partition int32, err error) {
 			fmt.Fprintf(os.Stderr, "reading %s-%d: %v\n", topic, partition, err)
 		})
-		if err := f.fold(fetches.Records()); err != nil {
+		if err := t.fold(fetches.Records()); err != nil {
 			return err
 		}
 	}
 }
 
-func (f *follower) fold(records []*kgo.Record) error {
+func (t *tailer) fold(records []*kgo.Record) error {
 	if len(records) == 0 {
 		return nil
 	}
-	f.mutex.Lock()
-	defer f.mutex.Unlock()
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
 	for _, record := range records {
 		if !record.Attrs.IsControl() {
-			if err := f.state.apply(record.Offset, record.Key, record.Value); err != nil {
+			if err := t.state.apply(record.Offset, record.Key, record.Value); err != nil {
 				return err
 			}
 		}
-		f.position = record.Offset + 1
+		t.position = record.Offset + 1
 	}
-	close(f.changed)
-	f.changed = make(chan struct{})
+	close(t.changed)
+	t.changed = make(chan struct{})
 	return nil
 }
 
-// look calls `by` with the state as it is now, and answers a channel that closes when more was read.
-func (f *follower) look(by func(*roleState)) <-chan struct{} {
-	f.mutex.Lock()
-	defer f.mutex.Unlock()
-	by(&f.state)
-	return f.changed
+// look calls `by` with the state as it is now, and returns a channel that closes when more was read.
+func (t *tailer) look(by func(*roleState)) <-chan struct{} {
+	t.mutex.Lock()
+	defer t.mutex.Unlock()
+	by(&t.state)
+	return t.changed
 }
 
 // passed returns when everything below `offset` was read.
-func (f *follower) passed(ctx context.Context, offset int64) error {
+func (t *tailer) passed(ctx context.Context, offset int64) error {
 	for {
-		f.mutex.Lock()
-		position, changed := f.position, f.changed
-		f.mutex.Unlock()
+		t.mutex.Lock()
+		position, changed := t.position, t.changed
+		t.mutex.Unlock()
 		if position >= offset {
 			return nil
 		}
@@ -91,29 +91,29 @@ func (f *follower) passed(ctx context.Context, offset int64) error {
 }
 
 // catchUp returns when everything below the last stable offset of now was read.
-func (f *follower) catchUp(ctx context.Context) error {
+func (t *tailer) catchUp(ctx context.Context) error {
 	const latest = -1
 	const readCommitted = 1
 	request := kmsg.NewPtrListOffsetsRequest()
 	request.ReplicaID = -1
 	request.IsolationLevel = readCommitted
 	topic := kmsg.NewListOffsetsRequestTopic()
-	topic.Topic = f.topic
+	topic.Topic = t.topic
 	partition := kmsg.NewListOffsetsRequestTopicPartition()
-	partition.Partition = f.partition
+	partition.Partition = t.partition
 	partition.Timestamp = latest
 	topic.Partitions = append(topic.Partitions, partition)
 	request.Topics = append(request.Topics, topic)
-	answer, err := request.RequestWith(ctx, f.client)
+	response, err := request.RequestWith(ctx, t.client)
 	if err != nil {
 		return err
 	}
-	if len(answer.Topics) != 1 || len(answer.Topics[0].Partitions) != 1 {
-		return fmt.Errorf("ListOffsets of %s-%d answered nothing", f.topic, f.partition)
+	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
+		return fmt.Errorf("ListOffsets of %s-%d returned nothing", t.topic, t.partition)
 	}
-	end := answer.Topics[0].Partitions[0]
+	end := response.Topics[0].Partitions[0]
 	if err := kerr.ErrorForCode(end.ErrorCode); err != nil {
 		return err
 	}
-	return f.passed(ctx, end.Offset)
+	return t.passed(ctx, end.Offset)
 }
