@@ -67,44 +67,41 @@ const noLayouts: readonly MessageLayout[] = []
 export class Call {
   readonly caller: Caller
   readonly promise: Promise<Positions>
-  // Only the caller settles the promise. The producer calls `succeed` or `fail`.
+  // Only `caller` may use these two. The producer calls `succeed` or `fail`, which pass the outcome to `caller`.
   resolve!: (outcome: Positions | Promise<never>) => void
   reject!: (error: unknown) => void
 
   /** Empty while the records are only in `batches`. */
   sends: readonly PreparedSend[]
-  /**
-   * Records for topics of the library, which commit with the call. They have no stamp, and the caller gets no position
-   * of them.
-   */
+  /** The library's own records, which commit with the call. They get no stamp, and their positions are not returned. */
   own: readonly PreparedSend[]
   readonly offsets: GroupOffsets | undefined
   hasNote = false
   stamp: EncodedStamp
-  /** Whether nobody changes the bytes of `sends` any more, so that they need no copy. */
+  /** True if the bytes of `sends` can no longer change, so `keep` need not copy them. */
   isKept = false
-  /** Whether no user gets the positions, so that they need not be frozen or print as JSON. */
+  /** True if only the library sees the positions. They are then not frozen and get no `toJSON`. */
   isInternal = false
-  /** About the size on the wire of what the caller gave. */
+  /** The approximate size on the wire of the caller's messages, offsets and note. */
   bytes: number
   /** How many messages the caller gave. */
   readonly messageCount: number
   /** The topics of the caller's messages, for `health`. */
   readonly topics: string | readonly string[]
   /**
-   * The call's place among those of the current term. Modulo the topic's count, it is the partition of messages that
-   * have neither key nor partition.
+   * The call's sequence number in the current term. It selects the partition of messages that have neither key nor
+   * partition.
    */
   number = 0
 
-  // Set by `send-queue.ts`, whose list these fields link.
+  // Set by `send-queue.ts`, which keeps its calls in a doubly linked list.
   queue: CallQueue | undefined
   previous: Call | undefined
   next: Call | undefined
   beganAt = 0
   isOutsideLane = false
 
-  // Set by `accumulator.ts`, which numbers the messages of all its calls.
+  // Set by `accumulator.ts`, which numbers all messages of a transaction. `endMessage` is exclusive.
   batches: CallBatches | undefined
   firstMessage = 0
   endMessage = 0
@@ -113,7 +110,10 @@ export class Call {
   layouts: readonly MessageLayout[] = noLayouts
   /** The call may not run before this wait is over. */
   wait: TopicWait | undefined
-  /** Set once a coordinator has not known a topic of the call: since when, and what the caller gets if that is true. */
+  /**
+   * Set when a coordinator refuses a topic of the call as unknown. `since` is the time of the first refusal. The caller
+   * gets `error` if the topic really does not exist.
+   */
   refused: { readonly since: number; readonly error: Error } | undefined
 
   /** `options` must have been checked. @throws `CONFIG` for a bad field of the offsets. */
@@ -142,12 +142,12 @@ export class Call {
     return ''
   }
 
-  /** Whether the call tells the next leader where to resume. */
+  /** Whether the call commits a note or offsets, from which the next leader resumes. */
   get storesProgress(): boolean {
     return this.hasNote || this.offsets !== undefined
   }
 
-  /** About the memory of the call while it waits: its bytes, and its objects on the heap. */
+  /** The approximate memory that the waiting call takes: its bytes, and its objects on the heap. */
   get memory(): number {
     return this.bytes + 1_024 + 256 * this.messageCount
   }
@@ -182,7 +182,7 @@ export class Call {
   }
 
   fail(error: unknown): void {
-    // The next term's producer may get the call again, and has waits of its own.
+    // Clear the wait for the topic: the call may run again in the next term, whose producer has its own waits.
     this.wait = this.refused = undefined
     this.queue?.remove(this, { error })
     this.caller.failed(this, error)
@@ -196,7 +196,7 @@ export function checkNoNote(options: SendOptions | undefined): void {
   throw coordinationError('CONFIG', message, { option: 'note' })
 }
 
-/** About what the messages take on the wire. */
+/** The approximate size of the messages on the wire. */
 export function bytesOfSends(sends: readonly PreparedSend[], stamp: EncodedStamp): number {
   let bytes = 0
   for (const { messages } of sends) {
@@ -205,7 +205,7 @@ export function bytesOfSends(sends: readonly PreparedSend[], stamp: EncodedStamp
   return bytes
 }
 
-/** About what a commit of offsets takes on the wire. */
+/** The approximate size of an offset commit on the wire. */
 function offsetBytes({ consumerGroupId, topics }: GroupOffsets): number {
   let bytes = consumerGroupId.length
   for (const { topic, partitions } of topics) {

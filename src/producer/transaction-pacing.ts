@@ -2,14 +2,12 @@
  * Decides whether waiting sends are held back for a moment, so that more of them share a transaction.
  *
  * A transaction costs the process and the broker milliseconds of CPU, however little it holds. Holding sends back saves
- * CPU if further calls come meanwhile. It only wastes time if their callers are the ones who wait, so pacing ends when
- * it lowers the rate of calls.
+ * CPU if further calls come meanwhile. But callers in a closed loop await each send before they make the next, so it
+ * only slows them down. Pacing therefore ends when it lowers the rate of calls.
  */
 import type { Runtime, Timer } from '../base/runtime.js'
 
-/**
- * While sends are paced, a transaction begins this long after the previous one began, unless it has enough to share.
- */
+/** The time between the starts of two paced transactions. One starts sooner if enough calls or bytes are waiting. */
 export const paceMs = 25
 const enoughCalls = 32
 const enoughBytes = 32 * 1024
@@ -17,21 +15,21 @@ const enoughBytes = 32 * 1024
 const periodMs = 1_000
 const minCallsPerMs = 0.2
 /**
- * The share of the time for which the event loop must be busy. Pacing lowers that share, so half of it suffices to go
- * on.
+ * Pacing starts only if the event loop is busy for this share of the time. It goes on down to half of that, because
+ * pacing itself lowers the share.
  */
 const minBusyShare = 0.1
-/** So many callers are never paced. */
+/** Pacing needs more than this many calls to be unsettled at once. */
 const fewCalls = 4
 /**
- * Pacing ends when `maxMissingCalls` fewer calls have come than this share of the earlier rate gives. Chance explains
- * less.
+ * Paced calls are expected at this share of their earlier rate. Pacing ends when they fall `maxMissingCalls` short of
+ * that, which is more than chance explains.
  */
 const keptRateShare = 0.8
 const maxMissingCalls = 24
 /**
- * It also ends after so many transactions of one period that all callers were waiting for, which only a closed loop
- * causes.
+ * Pacing also ends if all callers were waiting for this many transactions of one period. Only a closed loop causes
+ * that.
  */
 const maxWithAllCallers = 24
 /** Pacing that has slowed its callers is not tried again for this time. */
@@ -39,7 +37,10 @@ const restMs = 10_000
 
 interface Period {
   readonly beganAt: number
-  /** The event loop's total when the period began. Undefined if the runtime does not measure it, or was not asked. */
+  /**
+   * The event loop's total busy time at the start of the period. Undefined if the runtime does not measure it, or the
+   * previous period had too few calls.
+   */
   readonly busyMs: number | undefined
   calls: number
   bytes: number
@@ -52,7 +53,10 @@ interface Period {
 
 interface Pace {
   readonly callsPerMs: number
-  /** The most calls that were unsettled at once. If as many wait, callers in a closed loop have all come back. */
+  /**
+   * Estimates the number of callers: the most calls that were unsettled at once in the previous period. Once that many
+   * wait, a closed loop makes no further call.
+   */
   readonly callers: number
   missingCalls: number
 }
@@ -125,7 +129,7 @@ export class TransactionPacing {
   #checkRate(now: number, wasHeld: boolean): void {
     const pace = this.#pace
     if (pace === undefined) return
-    // Calls that stay away for another reason, such as a pause of this process, are not held against pacing.
+    // Expect calls only while sends were held back, so that pacing is not blamed for a pause of this process.
     const expected = wasHeld ? keptRateShare * pace.callsPerMs * Math.min(paceMs, now - this.#lastBeganAt) : 0
     pace.missingCalls = Math.max(0, pace.missingCalls + expected - this.#callsSinceLast)
     if (this.#areAllWaiting(pace)) this.#period.withAllCallers += 1

@@ -1,7 +1,8 @@
 /**
  * Measures for how long Kafka has not served the entities of one client, and decides when their callers are refused.
  *
- * Calls that wait for Kafka keep their inputs. Without a stall they soon end, so nothing is refused here.
+ * Calls that wait for Kafka hold their inputs in memory. They are refused here only during a stall, because otherwise
+ * they soon end and free it.
  */
 import { AwakeClock } from '../base/awake-clock.js'
 import { overloadError } from '../base/errors.js'
@@ -10,15 +11,15 @@ import { type Runtime, yieldToEventLoop } from '../base/runtime.js'
 
 export type KafkaWait = 'commit' | 'load'
 
-/** About the memory of a waiting call or update, without its input. */
+/** The approximate memory of a waiting call or update, without its input. */
 export const bytesPerCall = 4_096
 
-/** A slow cluster also needs seconds for a commit. */
+/** A wait counts as a stall only after this time, because a slow cluster also needs seconds for a commit. */
 const stallMs = 5_000
-/** Callers can fill the heap sooner than that. */
+/** The shortest wait that counts as a stall when the heap is filling up, which can happen before `stallMs`. */
 const urgentStallMs = 1_000
 const fullHeapShare = 0.6
-/** Fewer waiting updates are not what fills the heap. */
+/** No update is refused while fewer than this many wait, because so few cannot be what fills the heap. */
 const manyUpdates = 100
 const problemMs = 10_000
 
@@ -31,7 +32,10 @@ export class Stall {
   readonly #clock: AwakeClock
   readonly #heapBytes = heapLimitBytes()
   readonly #waits = { commit: 0, load: 0 }
-  /** Since when one wait, and since when two, have seen no progress. By `#clock`, as are the other times. */
+  /**
+   * Since when at least one wait (`#since`), or at least two (`#sharedSince`), have been pending without progress.
+   * These and the following times are on `#clock`.
+   */
   #since = 0
   #sharedSince = 0
   #progressAt = Number.NEGATIVE_INFINITY
@@ -48,14 +52,19 @@ export class Stall {
     this.maxBytes = Math.min(maxBacklogBytes / 4, this.#heapBytes / 8)
   }
 
-  /** Set from a refusal until Kafka serves the entities again. */
+  /**
+   * The problem for health after a refused call. It ends when Kafka serves the entities again, or after `problemMs`.
+   */
   get refusalProblem(): string | undefined {
     const isOver = this.#progressAt >= this.#refusedAt || this.#clock.now - this.#refusedAt > problemMs
     if (isOver) return undefined
     return 'Kafka stalls, and the waiting calls have filled their memory, so further calls are refused as overloaded; check the brokers'
   }
 
-  /** Also set if nothing is refused, because callers that give up fail without any error of the library. */
+  /**
+   * The problem for health during a long stall, even if no call was refused. Callers that time out on their own get no
+   * error from the library, so nothing else would show the stall.
+   */
   get waitProblem(): string | undefined {
     const ms = Math.round(this.msFor(false))
     if (ms < problemMs) return undefined
@@ -71,11 +80,11 @@ export class Stall {
 
   end(wait: KafkaWait, hasSucceeded: boolean): void {
     this.#waits[wait] -= 1
-    // While a follower replica is frozen, loads succeed and commits do not.
+    // A load is no progress while a commit waits: with a frozen follower replica, loads succeed and commits do not.
     if (!hasSucceeded || (wait === 'load' && this.#waits.commit > 0)) return
     const { now } = this.#clock
     const ms = now - this.#since
-    // The waits that share a commit end together, and only the first of them shows its duration.
+    // Keep the longest recent duration: waits that share a commit end together, and all but the first measure 0 ms.
     if (ms < stallMs && (ms > this.#usualMs || now - this.#usualAt > urgentStallMs)) {
       this.#usualMs = ms
       this.#usualAt = now
@@ -84,8 +93,8 @@ export class Stall {
   }
 
   /**
-   * A single wait may be stuck for a reason of its own, such as a missing topic. So it counts only against an entity
-   * that `isCrowded` itself.
+   * For how long Kafka has stalled. It takes two waits to show a stall, because one may be stuck for its own reason,
+   * such as a missing topic. One wait is enough if `isCrowded`: the caller's entity has a large backlog itself.
    */
   msFor(isCrowded: boolean): number {
     if (this.#count < (isCrowded ? 1 : 2)) return 0
@@ -93,8 +102,8 @@ export class Stall {
   }
 
   /**
-   * For how long a view of a fleet's log has been overdue, without progress of the entities. Its age `staleMs` is no
-   * measure, because it includes a long poll and any block of the event loop.
+   * For how long a response for the fleet's log has been overdue while the entities made no progress. The view's age
+   * `staleMs` would overstate that, because it includes a long poll and any block of the event loop.
    */
   overdueMs(staleMs: number): number {
     if (staleMs === 0) return 0
@@ -104,7 +113,7 @@ export class Stall {
     return this.#clock.now - Math.max(this.#overdue.at, this.#progressAt)
   }
 
-  /** For a call beyond `maxBytes`. `bytes` is the size of all waiting calls. */
+  /** Whether to refuse a call once the waiting calls have reached `maxBytes`. `bytes` is their total size. */
   refusesCall(stalledMs: number, bytes: number): boolean {
     return stalledMs >= (bytes >= this.#heapBytes / 3 ? this.#urgentMs : stallMs)
   }
@@ -114,7 +123,10 @@ export class Stall {
     return bytes >= this.#heapBytes / 8 && usedHeapShare() >= 0.5
   }
 
-  /** `own` of the waiting updates are of this entity. Only the heap shows how much their functions keep alive. */
+  /**
+   * Whether to refuse an update of an entity that has `own` updates waiting. It also checks the heap, because nothing
+   * else shows how much memory the closures of the updates hold.
+   */
   refusesUpdate(own: number, member: { readonly leaselessMs: number }): boolean {
     if (this.updates < manyUpdates) return false
     const stalledMs = Math.max(member.leaselessMs, this.msFor(own >= manyUpdates))
@@ -138,7 +150,7 @@ export class Stall {
     throw overloadError(message)
   }
 
-  /** A commit that takes as long as those before it is no stall. */
+  /** The stall limit when the heap is filling up. It is twice the usual wait, so that a slow cluster is no stall. */
   get #urgentMs(): number {
     return Math.min(stallMs, Math.max(urgentStallMs, 2 * this.#usualMs))
   }

@@ -1,4 +1,4 @@
-/** One request to a member, with the attempts that it carries. It believes only what the member has signed. */
+/** One HTTP request to a member, and the call attempts in it. Only what the member has signed is trusted. */
 
 import { coordinationError, thrownMessage } from '../../base/errors.js'
 import type { Hop } from '../../fleet/routing/router.js'
@@ -22,13 +22,13 @@ export interface RemoteAttempt {
   readonly hop: CallHop
   readonly request: CallRequest
   readonly flight: Flight
-  /** `ended` is undefined if nothing was sent. Only an outcome that the member has signed has its `clock`. */
+  /** Ends the attempt. `ended` is undefined if nothing was sent. `clock` comes only with a signed outcome. */
   reply(ended: CallOutcome | Error | undefined, clock?: OwnerClock): void
-  /** The response may have been lost. `reply` may still follow. */
+  /** Called when the response is overdue and may be lost. `reply` may still be called later. */
   silent(): void
 }
 
-/** The member, as its requests see it. */
+/** What an exchange needs of the link to its member. */
 export interface ExchangeTarget {
   readonly fleet: string
   readonly network: Network
@@ -43,14 +43,14 @@ export class Exchange {
   /** How many bytes of the response have come, and how many outcomes. */
   bytes = 0
   outcomes = 0
-  /** When the last bytes came, in monotonic ms. Its target keeps this. */
+  /** When the last bytes of the response came, in monotonic ms. `ExchangeTarget.heard` sets it. */
   heardAt: number | undefined
-  /** From the newest part. */
+  /** The member's clock, from the newest part of the response. Undefined until the first part has come. */
   clock: OwnerClock | undefined
   readonly #target: ExchangeTarget
   readonly #hop: CallHop
   readonly #batch: string | undefined
-  /** By index, those that still wait. */
+  /** The attempts, by their index in the request. An entry becomes undefined when its attempt ends. */
   readonly #attempts: (RemoteAttempt | undefined)[]
   readonly #flight: Flight = { isSent: false, cancel: undefined }
   /** A withdrawal waits until the first part has come or is overdue, because it could otherwise overtake its call. */
@@ -76,7 +76,10 @@ export class Exchange {
     return this.#left > 0
   }
 
-  /** Resolves when the connection is done with. Never rejects. An `await` here would keep the body. */
+  /**
+   * Sends the request, and resolves when it has ended. Never rejects. It is not `async`, because an `await` would keep
+   * `body` in memory until then.
+   */
   run(body: Uint8Array): Promise<void> {
     const { fleet, network, key } = this.#target
     const path = callPath(fleet, this.#hop.member)
@@ -128,7 +131,7 @@ export class Exchange {
     }
   }
 
-  /** For a response that has ended without the outcomes of a stream. */
+  /** Handles a response that has ended while attempts still wait: an unbatched outcome, a refusal or a failure. */
   #takeWhole(response: WireResponse, requestSignature: string): void {
     const { member, url, calls } = this.#hop
     const { status, body, signature = '', refusal = '' } = response
@@ -143,7 +146,7 @@ export class Exchange {
     } else if (this.clock !== undefined) this.#breakOff('its response has ended early')
     else {
       const why = `${url.origin} has responded with the status ${status} and without the signature of '${member}'; check its address, and with listen: false that its handler is mounted first`
-      // A proxy may have passed the request on.
+      // The outcome is unknown, because a proxy may have forwarded the request before it sent this response.
       this.#endAll({ outcome: 'unknown', why }, new Error(why))
     }
   }
@@ -168,7 +171,7 @@ export class Exchange {
     const attempt = this.#remove(index)
     if (attempt === undefined) return
     if (!this.isAwaited) {
-      // The member drops all calls of a connection that closes.
+      // Close the connection instead of sending a withdrawal: the member then drops all its calls.
       attempt.flight.isSent = this.#flight.isSent
       this.close()
     } else if (this.#batch !== undefined) {

@@ -36,9 +36,9 @@ export interface Sending {
   readonly apiName: string
   readonly apiKey: number
   readonly apiVersion: number
-  /** Called with the frame's bytes about to be handed to the socket. */
+  /** Called just before the frame is written to the socket. */
   readonly onWrite: () => void
-  /** The response's bytes behind its correlation id. They are valid only during the call. */
+  /** `payload` is the response after its correlation id. Its bytes are valid only during the call. */
   readonly onResponse: (payload: Buffer) => void
 }
 
@@ -53,7 +53,7 @@ export interface LinkObserver {
 }
 
 const metadataApiKey = 3
-/** For ApiVersions and SASL together. */
+/** How long a slow dial of a bootstrap broker may take for its greeting, which is ApiVersions and SASL. */
 const longestGreetingMs = 30_000
 
 export class Link {
@@ -101,8 +101,8 @@ export class Link {
   }
 
   /**
-   * How long the dial may go on after its request has waited for `waitedMs` in vain. A timed dial of a bootstrap broker
-   * gets longer, because only its late response can tell a slow cluster from a silent one.
+   * How long the dial may go on after its request has timed out in `waitedMs`. A bootstrap broker whose response time
+   * is being measured gets longer, because only a late response can tell a slow cluster from a silent one.
    */
   slowDialMsLeft(waitedMs: number): number {
     if (this.#destination !== 'seed' || this.#endTiming === undefined) return this.dialMsLeft(waitedMs)
@@ -130,7 +130,7 @@ export class Link {
       })
       await broker.connect()
       if (this.#downBecause !== undefined) throw this.#downBecause
-      // `connect` also resolves when its ApiVersions had no response, and every later call of that broker object fails.
+      // The `connect` of kafkajs resolves even if ApiVersions got no response, but the broker object is then unusable.
       if (broker.versions === null) throw new Error('the broker did not respond to ApiVersions')
       if (broker.versions[metadataApiKey] === undefined) throw new NotABrokerError()
       this.#versions = broker.versions
@@ -223,7 +223,7 @@ export class Link {
     this.#endTiming?.(false)
     this.#queue?.rejectAll(cause)
     this.#queue?.destroy()
-    // With an error, so that kafkajs sees it: it has no handler for 'close', and its connection timer would stay.
+    // Pass an error, because kafkajs does not listen for 'close' and would leave its connection timer running.
     this.#socket?.destroy(cause)
   }
 
@@ -234,9 +234,9 @@ export class Link {
   }
 
   /**
-   * kafkajs renews so many milliseconds before a session ends, 10 s by default, which makes a shorter session always
-   * due: half of the session is left then. Never earlier than kafkajs's own instant, before which its `authenticate`
-   * does nothing.
+   * Schedules the re-authentication for `reauthenticationThreshold` (default 10 s) before the session ends, as kafkajs
+   * does. But it waits at least half the session, or a short session would always be due. It must not be earlier than
+   * in kafkajs, whose `authenticate` would then do nothing.
    */
   #setAuthenticationDue(connection: KafkajsConnection): void {
     const lifetimeMs = Number(String(connection.sessionLifetime))
@@ -255,14 +255,15 @@ export class Link {
     this.#queue = queue
     this.#sasl = connection.sasl
     queue.enforceRequestTimeout = false
-    // Without a limit in flight and without kafkajs's throttle nothing is ever pending, so there is nothing to check.
+    // Turn off the in-flight limit and the throttle of kafkajs. It then never queues a request, and needs no timer to
+    // check its queue.
     queue.maxInFlightRequests = null
     queue.scheduleCheckPendingRequests = () => {}
     queue.maybeThrottle = (throttleMs) => {
       if (throttleMs > 0) this.#observer.onThrottle(throttleMs)
     }
     guardLogIn(connection)
-    // Every failure is reported to the caller, who knows which are expected.
+    // Log the errors of kafkajs at DEBUG: the caller gets every failure, and only it knows which are expected.
     connection.logError = connection.logDebug
     const largeFrames = new LargeFrames((frame) =>
       queue.fulfillRequest({ correlationId: frame.readInt32BE(0), payload: frame.subarray(4), size: frame.length }),
@@ -275,7 +276,8 @@ export class Link {
       if (text) return this.#fail(new Error(`this port speaks another protocol ('${text[0]}'); check it`))
       this.#endTiming?.(true)
       try {
-        // The responses of the dial are decoded later, by kafkajs, which needs bytes of its own.
+        // Bypass kafkajs's buffering only after the dial. kafkajs decodes the dial's responses later, so their bytes
+        // must not be reused.
         const rest = largeFrames.take(chunk, this.#connection !== undefined && connection.bytesBuffered === 0)
         if (rest.length > 0) processData(rest)
       } catch (cause) {
@@ -313,7 +315,7 @@ export class Link {
       options.onConnect()
     }
     const socket = create({ ...options, onConnect })
-    // If the factory returned no socket, this throws before `#discard` can try to destroy it.
+    // If the factory returned no socket, this throws before `#socket` is set, so `destroy` never uses that value.
     socket.setNoDelay(true)
     this.#socket = socket
     const certificateProblem = certificateProblemOf(socket, this.#runtime.wallNow())

@@ -39,7 +39,7 @@ interface WatchManner {
   readonly withNotes?: boolean | undefined
   /** Whether changes may be reported some milliseconds later, so that several share a Fetch. */
   readonly mayLag?: boolean
-  /** Dates the leases of the first pass. Without it they are `unproven` until they are renewed. */
+  /** Finds the age of the leases in the first pass. Without it, they are `unproven` until they are renewed. */
   readonly ages?: LeaseAges | undefined
 }
 
@@ -55,11 +55,11 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   readonly #mayLag: boolean
   readonly #ages: LeaseAges | undefined
   readonly #own = new AbortController()
-  /** Roles that may have changed, in that order. */
+  /** The roles that may have an unreported change, in the order in which they changed. */
   readonly #changed = new Set<Role>()
   readonly #reported = new Map<Role, Reported>()
   readonly #highestTerms = new Map<Role, bigint>()
-  /** What the last lookup at a role showed, and the offset of the lease that it was about. */
+  /** By role, the result of the last lookup and the offset of the lease that it applies to. */
   readonly #authorities = new Map<Role, { readonly offset: bigint; readonly authority: Authority }>()
   readonly #wanted = new Set<Role>()
   /** Roles whose lookup is in flight. */
@@ -155,7 +155,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     this.#signal = signal
     this.#finally(unlink)
     signal.throwIfAborted()
-    // Nobody may be iterating when the signal aborts, and a timer would keep the process alive.
+    // Clean up at the abort itself: if no `next` is pending, a timer would otherwise keep the process alive.
     this.#finally(whenAborted(signal, () => this.#free()))
     const log = await this.#persist((deadline) => this.#services.log(deadline))
     const unlisten = log.listenToAll({
@@ -191,7 +191,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     if (!(await read())) awaitTopic().catch(fail)
   }
 
-  /** Repeats a step until it succeeds, because a watch waits for a cluster that is away. @throws permanent errors */
+  /** Retries a step until it succeeds, because a watch must outlast an outage of Kafka. @throws permanent errors */
   async #persist<T>(step: (deadline: Deadline) => Promise<T>): Promise<T> {
     const { runtime, settings, diagnostics } = this.#services
     const signal = this.#signal
@@ -207,7 +207,10 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     )
   }
 
-  /** A deadline for waiting, not for requests: one that times out resets its channel, which others share. */
+  /**
+   * Limits the wait to `ms` without shortening the timeouts of the requests. A request that times out resets its
+   * channel, which other callers share.
+   */
   #within(ms: number): Deadline {
     return this.#services.firstReads.deadline(ms, { responsesUntil: Number.POSITIVE_INFINITY, signal: this.#signal })
   }
@@ -225,7 +228,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     this.#news.notify()
   }
 
-  /** A caller that has not taken the role's last change yet must still get it, so that role stays. */
+  /** Drops what a watch of all roles remembers of a role, unless the role's last change has yet to be reported. */
   #forget(role: Role): void {
     if (this.#roles !== undefined || this.#changed.has(role)) return
     for (const byRole of [this.#reported, this.#highestTerms, this.#authorities]) byRole.delete(role)
@@ -362,7 +365,8 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
         const state = log.stateOf(role)
         if (state?.lease?.kind !== 'lease') continue
         const authority = authorityOf(state.lease.token, state, lookup, this.#transactionVersion)
-        // One lookup cannot prove a deposal, because the log may have moved on. `describe` makes two.
+        // One lookup cannot prove that the holder was deposed, because the log may have advanced since it was read.
+        // `describe` makes two lookups for that.
         const shown = authority === 'superseded' ? 'unknown' : authority
         this.#authorities.set(role, { offset: state.lease.offset, authority: shown })
         described.push({ state, authority: shown, lookup })

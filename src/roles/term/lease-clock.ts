@@ -21,7 +21,10 @@ export interface LeaseClockEvents {
 }
 
 export class LeaseClock {
-  /** If set, renewals move to the times of the wall clock that lie this far behind a multiple of the interval. */
+  /**
+   * If set, renewals drift to this long after each multiple of the interval on the wall clock. Terms with the same
+   * phase then renew together, even in different processes.
+   */
   phaseMs: number | undefined
   readonly #services: Pick<ClientServices, 'lastWriteAt'>
   readonly #runtime: Runtime
@@ -29,7 +32,7 @@ export class LeaseClock {
   readonly #events: LeaseClockEvents
   readonly #group: RenewalGroup
   readonly #blocked: BlockedTime
-  /** Just before the newest confirmed lease was sent, which is earlier than anybody else saw it. */
+  /** The instant just before the newest confirmed lease was sent. No other member can have seen that lease earlier. */
   #sentAt: Instant
   #confirmedAt: number
   #renewAt: number
@@ -68,8 +71,8 @@ export class LeaseClock {
   }
 
   /**
-   * For how long others hold back, in ms. After the machine was suspended this is less than what is left until
-   * `deadline`.
+   * For how many more ms other members respect the lease. It counts the time in which the machine was suspended, which
+   * `deadline` does not.
    */
   get remainingMs(): number {
     return Math.max(0, this.#policy.leaseMs - longestSince(this.#runtime, this.#sentAt))
@@ -98,10 +101,7 @@ export class LeaseClock {
     return this.deadline - renewalReserveMs(this.#policy)
   }
 
-  /**
-   * Until when a response to such a write is waited for. The transaction can then still be aborted and the lease
-   * renewed.
-   */
+  /** Until when a caller's write may wait for its response. That leaves time to abort the transaction and renew. */
   get responseDeadline(): number {
     return (this.budgetDeadline + this.deadline) / 2
   }
@@ -124,9 +124,9 @@ export class LeaseClock {
   }
 
   /**
-   * A lease was committed, in a transaction that began at `startedAt`. The next renewal is due one interval after that,
-   * and earlier by as much as this one was late. So the renewals of many roles spread out again after a standstill that
-   * made all of them due at once.
+   * Records a lease that was committed by a transaction that began at `startedAt`. The next renewal is due one interval
+   * after that, less the time by which this one was late. So each role returns to its own schedule after a stall has
+   * made all renewals due at once.
    */
   confirm(sentAt: Instant, startedAt: number): void {
     const lateMs = this.#lateMs(startedAt, sentAt.wall - (sentAt.monotonic - startedAt))
@@ -136,7 +136,7 @@ export class LeaseClock {
     this.#isLate = false
     this.#isRescheduled = false
     this.#arm()
-    // A block may have held up this confirmation, and so used up the new lease too.
+    // Keep the blocked time if half of the new lease is gone already, because the same block may make it expire.
     if (this.remainingMs > this.#policy.leaseMs / 2) this.#blocked.restart()
   }
 
@@ -146,18 +146,18 @@ export class LeaseClock {
     this.#arm()
   }
 
-  /** Never negative, so the wall clock cannot delay a renewal. */
+  /** By how much to bring the next renewal forward. Never negative, so the wall clock cannot delay a renewal. */
   #lateMs(startedAt: number, wallStartedAt: number): number {
     const { at, intervalMs, clocks } = this.#group
-    // This lease went with a write. A holder that writes gains nothing from a phase.
+    // The lease was renewed early, as with a write. A holder that writes gains nothing from a fixed schedule.
     if (startedAt < this.#renewAt) return 0
     if (this.phaseMs !== undefined) return Math.min(behindMs(wallStartedAt - this.phaseMs, intervalMs), intervalMs / 4)
     const lateMs = (startedAt - this.#renewAt) % intervalMs
     if (clocks.size < 2) return lateMs
-    // An outage or a jump of the wall clock brings all terms together, so they return to their groups in one step.
+    // An outage or a jump of the wall clock makes all terms renew at once. Return to the group's time in one step.
     if (this.#isRescheduled) return Math.max(lateMs, behindMs(startedAt - at, intervalMs))
-    // After a write, a term returns in small steps, because each step shortens an interval and the next write undoes
-    // it.
+    // After a write, return to the group's time in small steps: each step shortens an interval, and the next write
+    // undoes it.
     return lateMs + Math.min(behindMs(this.#renewAt - at, intervalMs), intervalMs / 100)
   }
 
@@ -176,7 +176,7 @@ export class LeaseClock {
     this.#deadlineTimer = this.#runtime.setTimer(next - now, () => this.#deadlineIsNear())
   }
 
-  /** A retry, or a renewal that a stall has made late, has no time to wait. */
+  /** Delays a due renewal until its wave. A rescheduled renewal does not wait, nor does one whose wave has passed. */
   #renewInWave(): void {
     const now = this.#runtime.monotonicNow()
     const delayMs = this.#isRescheduled ? 0 : waveDelayMs(this.#group, this, now - this.#services.lastWriteAt)

@@ -42,9 +42,7 @@ const firstVersionWithIdFirst = 4
 export class ConsumerGroup {
   readonly #runtime: Runtime
   readonly #members = new Map<string, JoinedMember>()
-  /**
-   * Member ids that were given to new clients whose second JoinGroup has not come, each with the timer that forgets it.
-   */
+  /** The ids given to new clients that have not yet joined with them (KIP-394). Each has a timer that expires it. */
   readonly #promisedIds = new Map<string, Timer>()
   #state: 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' = 'Empty'
   #generationId = 0
@@ -136,7 +134,7 @@ export class ConsumerGroup {
     return code.none
   }
 
-  /** The error code for a client that may not commit offsets of this group; 0 if it may. */
+  /** The error code for an offset commit by this client, or 0 if the commit is allowed. */
   refusalOfOffsets(from: GroupMember, inTransaction: boolean): number {
     if (from.generationId < 0 && this.#state === 'Empty') return code.none
     if (from.generationId < 0 && from.memberId === '') return inTransaction ? code.none : code.unknownMemberId
@@ -163,8 +161,8 @@ export class ConsumerGroup {
   }
 
   /**
-   * The group has a new coordinator, or none. Waiting requests are refused with 16 (NOT_COORDINATOR). The new
-   * coordinator knows the last persisted generation only, and begins all sessions anew; without a coordinator no
+   * Moves the group to a new coordinator, or to none. Waiting requests fail with 16 (NOT_COORDINATOR). The new
+   * coordinator knows only the last persisted generation, and restarts all session timeouts. Without a coordinator, no
    * session times out.
    */
   move(isCoordinated: boolean): void {

@@ -36,7 +36,7 @@ export class Partition {
   #leaderId: number
   #leaderEpoch = 0
   #highWatermark = 0n
-  /** The high watermark as followers know it, one step behind: the leader sends it with the next batch. */
+  /** The previous high watermark. Followers know only this one, because they learn the new one with the next batch. */
   #followersHighWatermark = 0n
   /**
    * The offset up to which every in-sync replica has the log. After a change of leader the high watermark may be lower
@@ -124,8 +124,8 @@ export class Partition {
   }
 
   /**
-   * Where a reader's copy of the log diverges: the end of the epoch that it read last, if it has read past that end.
-   * Undefined if the copy agrees; 'unknown' for an epoch that no leader ever had.
+   * The diverging epoch of a Fetch: the reader's last epoch and its end offset, if the reader is past that offset.
+   * Undefined if it is not, and 'unknown' if the reader's epoch is newer than the leader's.
    */
   divergence(lastFetchedEpoch: number, offset: bigint): { epoch: number; endOffset: bigint } | 'unknown' | undefined {
     if (lastFetchedEpoch < 0) return undefined

@@ -21,7 +21,7 @@ import { type OpenTransactions, oldestOpenOffset, type SettledRecord, settleBatc
 export interface LogSize {
   readonly bytes: number
   readonly markerBytes: number
-  /** The most bytes in a row without a record. */
+  /** The size of the longest run of batches that hold no record, such as transaction markers. */
   readonly longestMarkerRunBytes: number
 }
 
@@ -30,9 +30,11 @@ export interface PartitionScan {
   readonly firstOffset: bigint | undefined
   readonly end: bigint | undefined
   readonly size: LogSize
-  /** Why it was not read to its end; undefined where it was. */
+  /** Why the scan stopped early. Undefined if it reached the end. */
   readonly problem: string | undefined
-  /** `TOPIC`, where the read stopped at a batch from which no view may be built. */
+  /**
+   * A `TOPIC` error if the scan stopped at a batch that it cannot decompress, or that has lost its transactional bit.
+   */
   readonly refusal?: CoordinationError
   /** Set where the read stopped at a batch that this process cannot decompress. */
   readonly missingCodec?: MissingCodec
@@ -45,7 +47,7 @@ export interface PartitionScan {
 
 const maxAttempts = 4
 
-/** Reads to an end that is asked for after the call; `take` gets the settled records, step by step. */
+/** Reads up to an end offset that it requests itself. `take` gets the settled records of each Fetch. */
 export async function scanPartition(
   cluster: Cluster,
   place: TopicPartition,
