@@ -34,9 +34,9 @@ const graceMs = 5_000
 // idle fleet therefore writes no load rows to the log.
 const minLoad = 0.05
 const minBytes = 64 * 1_024
-// Entities move for load only after several ticks above 0.5, so timing their callbacks can wait until this load.
+// Time the entities' callbacks only above this load. That is early enough: a move needs several ticks above 0.5.
 const timedAbove = 0.4
-/** Placement takes a row with these figures as it takes a missing row. */
+/** Placement treats a load row with these figures like a missing row. */
 const idle = { axes: { event_loop: 0, cpu: 0, sends: 0, custom: 0 }, bytes: 0, records: 0, hottest: [] }
 
 export class Balancer<State> {
@@ -115,7 +115,10 @@ export class Balancer<State> {
     }
   }
 
-  /** Whether the member has an entity, and something to compare it with. Shards do not move by their own load. */
+  /**
+   * Whether per-entity loads can affect a move: the member owns at least two entities or shards, and not only shards.
+   * Shards do not move by their own load.
+   */
   #hasChoice(): boolean {
     const { log, session = -1n } = this.#options.member
     const owned = log.view.owned.get(session) ?? 0
@@ -131,16 +134,15 @@ export class Balancer<State> {
       const { stranded } = this.#plan
       await member.publish({ session, axes, bytes, records, stranded, hottest: this.#hottest, messages })
     } else if (messages !== undefined) {
-      // Timers may be pending for months, during which an idle member must not keep writing.
+      // Publish only if the row has changed: timers may be pending for months, and an idle member must not keep
+      // writing.
       const row = { ...idle, session, messages }
       const isNew = published?.row === undefined || !isSameBytes(encodeLoadRow(published.row), encodeLoadRow(row))
       if (isNew) await member.publish(row)
     } else if (published !== undefined) await member.publish(undefined)
   }
 
-  /**
-   * Leaves out the requests that this member only passes on, because no move of its entities would relieve it of them.
-   */
+  /** The HTTP bytes of this member's own entities. Relayed requests do not count, because no move would reduce them. */
   #servedHttpBytes(tallies: Measurement['tallies']): number {
     const { member } = this.#options
     let sum = 0
@@ -172,7 +174,8 @@ export class Balancer<State> {
         entities,
         isInProgress: (move) => this.#isInProgress(move),
       })
-    // The loads of many entities take several ticks of the event loop. A trial plan shows whether they are needed.
+    // Computing the loads of many entities takes several ticks of the event loop, so first check with a dry run whether
+    // the planner needs them.
     let isAsked = false
     const { streaks } = planWith(() => {
       isAsked = true
@@ -220,8 +223,8 @@ export class Balancer<State> {
   async #entityLoads(measured: Measurement): Promise<readonly EntityLoad[]> {
     const { services, member } = this.#options
     const served = await this.#served()
-    // An entity that is too hot for any member must not follow those that were moved out of its way, only because this
-    // member's host has become busy since.
+    // For an hour after a handoff, ignore that the host is short of CPU. Otherwise an entity that is too hot for any
+    // member would seem to fit elsewhere, and would follow the entities that were moved out of its way.
     const coreShare = services.runtime.monotonicNow() - this.#gaveAt < noReturnMs ? 1 : measured.coreShare
     const mayMove = ({ entity }: EntityLoad): boolean => requestedMove(member.log.view, entity) === undefined
     return await candidateLoads(services.runtime, { ...measured, coreShare }, served, mayMove)

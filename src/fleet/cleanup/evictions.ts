@@ -43,7 +43,7 @@ interface Absence {
 
 const longestPauseMs = 1_000
 const staleCoordinatorMs = 100
-/** With so many peers, the members renew together, so that a few Fetches bring all their leases. */
+/** From this many peers on, members align their renewals, so that a few Fetches bring all their leases. */
 const manyPeers = 4
 
 export class Evictions {
@@ -76,7 +76,8 @@ export class Evictions {
   }
 
   /**
-   * Whether half of the peer's lease has passed without a renewal, or more of it if renewals are rarer than by default.
+   * Whether the peer is late with its renewal: at most half of its lease is left. With a long renewal interval the
+   * threshold is lower, so that a peer that renews on time does not look late.
    */
   isLate(peer: MemberId): boolean {
     const { services, log, roleTerm } = this.#options
@@ -84,7 +85,7 @@ export class Evictions {
     const now = services.runtime.monotonicNow()
     const partLeft = Math.min(0.5, 0.75 * (1 - renewIntervalMs / leaseMs))
     const own = roleTerm()
-    // In an outage all peers look late.
+    // In a Kafka outage all peers look late, so report none while this member has trouble itself.
     if (own === undefined || own.health.confirmedMsAgo > (1 - partLeft) * leaseMs || now < this.#trustedFrom)
       return false
     const state = this.#coordination?.stateOf(memberRole(log.view.fleet, peer))
@@ -164,7 +165,8 @@ export class Evictions {
 
     const absent = [...this.#absences].filter(([, { since }]) => now >= since)
     const expiries = absent.map(([, { since }]) => since)
-    // Members may also die together, so this sign alone gives no more than the time to renew.
+    // Many leases that expire together suggest an outage. But those members may really be dead, so postpone evictions
+    // by only one renewal interval.
     this.#trackTrouble(lastOutage(expiries, peers.length, leaseMs), renewIntervalMs)
     const own = this.#options.roleTerm()
     const mayJudge = this.#mayJudge()
@@ -199,7 +201,7 @@ export class Evictions {
     const own = this.#options.roleTerm()
     const overdueMs = (renewIntervalMs + leaseMs) / 2
     if (own !== undefined) this.#confirmedAt = now - own.health.confirmedMsAgo
-    // The trouble lasted until the renewal that ended it.
+    // If the renewal was overdue at the last check, count the grace period from the newest confirmed renewal.
     if (this.#isOverdue) this.#trackTrouble(this.#confirmedAt)
     this.#isOverdue = now - (this.#confirmedAt ?? now) > overdueMs
     this.#trackTrouble(this.#isOverdue ? now : failures.lastAt)
@@ -251,7 +253,7 @@ export class Evictions {
     // An outage may have hit only the peer's partition or coordinator, so this member's own renewals do not show it.
     const reportStall = (): void => {
       const now = runtime.monotonicNow()
-      // One error may only show that the coordinator has moved long ago.
+      // One early error may only mean that the cached coordinator was stale. Only later errors count as a stall.
       const failedForMs = (services.coordinators.lastErrorAt(transactionKey(role)) ?? beganAt) - beganAt
       const hasStalled = now - beganAt > stallMs(settings.policy) || failedForMs > staleCoordinatorMs
       if (headStarts >= maxHeadStarts || !(hasStalled || holderHasReturned(coordination.stateOf(role)))) return

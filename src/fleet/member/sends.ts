@@ -44,13 +44,13 @@ export interface SendProgress {
 
 const noPositions: Positions = []
 
-/** A call of an entity. The same object goes to the producer of each term in which it is tried. */
+/** One `send` call of an entity. A retry in a later term of the member's role reuses this object. */
 class EntityCall extends Call {
   /** The partitions and offsets at which the last attempt appended the records. */
   positions = noPositions
   /** The `COMMIT_UNKNOWN` error of an attempt that may have been committed. */
   doubt: Error | undefined
-  /** The call's place among all calls of the member, which it keeps from term to term. */
+  /** The call's sequence number in this member. Retries are sorted by it, which keeps the call order across terms. */
   order = 0
   readonly term: EntityTerm
   readonly signal: AbortSignal
@@ -115,7 +115,7 @@ export class Sends {
     return copiesOf(this.#options.records.prepare(given, this.#stampOf(term)))
   }
 
-  /** As `send`, for records whose bytes nobody changes any more. */
+  /** As `send`, for records that are already encoded and will not change, so they need no copy. */
   sendPrepared(sends: readonly PreparedSend[], term: EntityTerm, signal: AbortSignal): Promise<Positions> {
     if (signal.aborted) return Promise.reject(signal.reason)
     const call = new EntityCall(term, signal, this.#caller, sends, this.#stampOf(term))
@@ -168,7 +168,10 @@ export class Sends {
     } else this.#hold(call)
   }
 
-  /** `reason` is that of a signal, which callers recognise by its identity. */
+  /**
+   * Rejects with `reason` itself, because callers compare it with their signal's reason. A call that may have been
+   * committed rejects with `COMMIT_UNKNOWN` instead.
+   */
   #fail(call: EntityCall, reason: unknown): void {
     call.term.countSends?.(-1)
     if (call.doubt === undefined) call.reject(reason)
@@ -206,7 +209,7 @@ export class Sends {
     await this.settled()
     if (this.#roleTerm !== undefined) await this.#inquire(this.#roleTerm, this.#inDoubt.splice(0))
     const [next] = await Promise.allSettled([this.#options.terms.next()])
-    // Before the calls are written, because one that fails at once has to resume again.
+    // Clear the flag before writing the calls: a call that fails at once must be able to start another `#resume`.
     this.#isResuming = false
     for (const call of this.#takeWaiting().sort((a, b) => a.order - b.order)) {
       if (next.status === 'rejected') this.#fail(call, next.reason)

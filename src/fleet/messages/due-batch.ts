@@ -1,8 +1,8 @@
 /**
- * Receives several messages of one entity. Each is an update, which also deletes it.
+ * Receives a batch of one entity's messages. Each message runs as an update, which also writes its tombstone.
  *
- * The updates are called together, so that they share a commit. Each runs only if the one before it has succeeded, so a
- * failure leaves no gap.
+ * The updates are queued together, so that they share a commit. Each runs only if the one before it has succeeded, so
+ * no message overtakes a failed one.
  */
 import { type Runtime, wallNow } from '../../base/runtime.js'
 import { bytesOfSends, noStamp } from '../../client/internals.js'
@@ -33,37 +33,40 @@ export interface BatchContext extends LoadingContext {
 
 export interface BatchOwner extends SlotHolder {
   readonly isClosed: boolean
-  /** The inbox's count of `runs` at its last message, and that message's id. */
+  /** The value of `inbox.runs` when the mailbox began its last message, and that message's id. */
   lastRun: number
   lastRunId: string | undefined
-  /** Set if its last method left no time for another. Each message that is lent in vain costs a copy of the state. */
+  /**
+   * Set if the last batch ran only one method, and that was slow. The next batch then has one message, because even a
+   * skipped message costs a copy of the state.
+   */
   isSlow: boolean
-  /** How many batches in a row have ended for a named timer that was due no later than their first message. */
+  /** How many batches in a row were cut short by a named timer that was due no later than their first message. */
   standstills: number
   /** Set if the messages are suspects. */
   readonly trial: Trial | undefined
 }
 
 export interface BatchResult {
-  /** So many messages from the first on are committed. The others may still be pending. */
+  /** How many messages, from the start of the batch, are committed. The others may still be pending. */
   readonly received: number
   readonly failure?: BatchFailure
-  /** Set if the first message that is left has postponed itself. */
+  /** Set if the first uncommitted message has called `turn.postpone`. */
   readonly postponedUntil?: number
 }
 
 export interface BatchFailure {
   readonly error: unknown
-  /** The first message that is left has failed before its write. After a failed write, any of them may be at fault. */
+  /** Set if the first uncommitted message failed before its write. If a write fails, any message may be at fault. */
   readonly isOfFirst: boolean
-  /** The first message that is left is certain to be the cause. */
+  /** Set if the first uncommitted message is certain to have caused the failure. */
   readonly isCaused: boolean
   readonly hasNewIds?: boolean | undefined
 }
 
 /** A batch ends when its methods have run for this long, because the entity's other updates wait for it. */
 const batchMs = 100
-/** A `receive` that is pending for so long is not quick. */
+/** A `receive` whose promise is pending for this long counts as slow. */
 const quickMs = 10
 /** A named timer whose due time does not advance holds up the later messages for at most so many batches. */
 const maxStandstills = 16
@@ -75,7 +78,7 @@ export class DueBatch implements Delivery {
   readonly #context: BatchContext
   readonly #owner: BatchOwner
   readonly #messages: readonly LoadedMessage[]
-  /** Set if the batch gives its one message up. */
+  /** Set if the retry policy is exhausted. The batch then has one message, and calls `giveUp` instead of `receive`. */
   readonly #exhausted: PolicyProgress | undefined
   /** How many updates have called `receive`, and the last of them. */
   #calls = 0
@@ -106,16 +109,19 @@ export class DueBatch implements Delivery {
       const settled = (): void => {
         if (--unsettled > 0) return
         const result = this.#result()
-        // The end of the handle may end the partition's term, which withdraws the announcements that are left.
+        // Forget the received messages before the handle ends. That may end the partition's term, which would withdraw
+        // their announcements as if they were still pending.
         for (const { id } of this.#messages.slice(0, result.received)) this.#context.attempts.forget(id)
         const [last, message] = [this.#last, this.#messages[this.#calls - 1]]
         const runsAgain = last?.fault !== undefined || result.postponedUntil !== undefined
-        // A mailbox that a handover has closed stores no failure or pause, but the next owner needs the new inner ids.
+        // A mailbox that a handover has closed stores no failure or pause. But if the method has compensated its inner
+        // calls, the next owner must run them with new ids, so record that.
         if (this.#owner.isClosed && message && runsAgain && last?.method?.hasCompensated(last.fault?.error))
           this.#context.attempts.renewIds(message)
         this.#owner.isSlow = this.#calls === 1 && this.#methodsMs >= (last?.holdsMessages ? quickMs : batchMs)
         if (last?.fault && last.signal.aborted) this.#context.health.trackTimeout()
-        // A method that has timed out never returns, and its failure has yet to be stored.
+        // Free the place in `concurrency` here too: a method that has timed out may never return, and the mailbox keeps
+        // its slot while it stores the failure.
         this.#context.slots.trackWriting(this.#owner, this.#methodsMs / Math.max(1, this.#calls))
         handle.end('its messages are processed')
         resolve(result)
@@ -135,7 +141,7 @@ export class DueBatch implements Delivery {
 
   takesState(bytes: number): boolean {
     const { slots } = this.#context
-    // A suspect must run, because its attempt is announced.
+    // A suspect runs even if memory is short: its attempt is announced, so a later crash would count against it.
     const isTaken = this.#owner.trial !== undefined || !slots.isOverdrawnFor(this.#owner)
     if (isTaken) slots.hold(this.#owner, bytes)
     return isTaken
@@ -147,7 +153,7 @@ export class DueBatch implements Delivery {
       this.#context.slots.trackWriting(this.#owner, this.#methodsMs / Math.max(1, this.#calls))
   }
 
-  /** A method may write far more than it was given. */
+  /** Counts the method's time, and its bytes again: it may have written far more than it was given. */
   #trackReturn(): void {
     const { runtime, slots } = this.#context
     this.#methodsMs += runtime.monotonicNow() - this.#beganAt
@@ -162,15 +168,16 @@ export class DueBatch implements Delivery {
   #mayReceive(index: number, message: LoadedMessage, turn: EntityTurn): boolean {
     if (index !== this.#calls || this.#last?.isApplied === false || this.#owner.isClosed) return false
     if (this.#last?.holdsMessages === true) return false
-    // A suspect must run, because its attempt is announced, and a later death would count against it.
+    // A suspect never yields: its attempt is announced, so a later crash would count against it.
     if (message.ref.isTimer && this.#owner.trial === undefined && this.#yields(index, message, turn)) return false
     this.#beganAt = this.#context.runtime.monotonicNow()
     return this.#methodsMs < batchMs
   }
 
   /**
-   * Whether the batch ends before this timer, so that the rest is loaded again behind an earlier named timer. A timer
-   * whose due time advances passes this one in the end. One that stands still would starve all messages behind it.
+   * Whether to end the batch before this timer, because a turn has set a named timer that is due earlier. The rest is
+   * then loaded again, in the right order. A named timer that keeps being set to a later time soon passes this one. One
+   * whose due time does not advance would starve all later messages, so `maxStandstills` limits it.
    */
   #yields(index: number, message: LoadedMessage, turn: EntityTurn): boolean {
     const timers = UpdateTurn.timersOf(turn)
@@ -182,13 +189,14 @@ export class DueBatch implements Delivery {
     return isBehind
   }
 
-  /** The result of `receive` is passed on, because an update warns of a returned state. */
+  /** Returns the result of `receive`, so that the update can warn if `receive` has returned a state. */
   #receive(message: LoadedMessage, state: never, turn: EntityTurn): unknown {
     const { runtime, receive, retry, slots, attempts } = this.#context
     const update = UpdateTurn.updateOf(turn)
     this.#calls += 1
     this.#last = update
-    // Only an entity's first message can have run at an earlier owner. A later round has other derived ids.
+    // Assume that only the mailbox's first message has made inner calls at an earlier owner, because an async method
+    // commits before the next message runs. After round 0 the derived ids are new, so only a user's id can repeat.
     const isFirst = this.#owner.lastRun === 0
     update.ageOfCall = (id, isOwnId) =>
       attempts.ageOfCall(message, id, isFirst && (this.round === 0 || (isOwnId && this.attempt > 1)))
@@ -222,7 +230,7 @@ export class DueBatch implements Delivery {
       update.addSend(mailboxTombstone(store.topic, partition, key, wallNow(runtime)))
     if (!message.isNamed) add(message.key)
     if (attempts.mayHaveRecord(message)) add(utf8(encodeAttemptsKey(message)))
-    // The term may end before the index has the tombstone.
+    // Track the deletion now, for the last watermark: the term may end before the index has read the tombstone.
     inbox.trackDeleted(message.ref.offset, message.ref.dueAt)
   }
 

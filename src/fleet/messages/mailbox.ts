@@ -1,6 +1,6 @@
 /**
- * Receives the due messages of one entity in order, and tries a failed one again before any later one. It only borrows
- * them.
+ * Receives the due messages of one entity in order, and retries a failed message before any later one. The messages
+ * stay in the partition's inbox; the mailbox only borrows them.
  */
 
 import { thrownMessage } from '../../base/errors.js'
@@ -34,11 +34,11 @@ import type { SlotQueue } from './slots.js'
 export interface MailboxContext extends BatchContext, CommandContext, AnnouncingContext {
   readonly search: Search
   emptied(mailbox: Mailbox): void
-  /** The mailbox does nothing until `retry` or `resume` is called. */
+  /** Called when a pause begins. The mailbox then does nothing until `retry` or `resume` is called. */
   paused(mailbox: Mailbox, until: number): void
 }
 
-/** The due messages of an entity, and the failures of the first. */
+/** How many messages of an entity are due, and how the first of them has failed. */
 export interface InboxStatus {
   readonly due: number
   readonly attempts: number
@@ -47,22 +47,20 @@ export interface InboxStatus {
   readonly retryAt: number | undefined
 }
 
-/** The mailbox goes on when it has got a slot from this queue, which it joins after the pause. */
+/** What a mailbox waits for before its next attempt: first the pause, if any, and then a slot from `queue`. */
 interface Wait {
   readonly queue: SlotQueue
   readonly pauseMs?: number
-  /**
-   * Set in place of `pauseMs` for a pause by the retry policy or by `turn.postpone`: its end, on the brokers' clock.
-   */
+  /** When a pause by the retry policy or `turn.postpone` ends, on the brokers' clock. It replaces `pauseMs`. */
   readonly until?: number
 }
 
 const ordinaryWait: Wait = { queue: 'ordinary' }
 const firstBatchSize = 16
-/** After a death, each message of the sole suspect's batch has to run alone. */
+/** Keeps a batch of suspects small: if the process dies while no other suspect runs, each of them must run alone. */
 const maxSuspectsInBatch = 16
 const pauses = { firstMs: 100, longestMs: 30_000 }
-/** A message that is held back is looked at again after this long, because the broker's clock may be set meanwhile. */
+/** A message that is delayed after a crash is checked at least this often, because the brokers' clock may jump. */
 const longestTimerMs = 600_000
 const clockLooksPerLease = 20
 const commandRetry: Wait = { queue: 'ordinary', pauseMs: 500 }
@@ -82,14 +80,14 @@ export class Mailbox implements BatchOwner {
   readonly #due: DueMessages
   /** Set during an attempt: when it began, by the brokers' clock. */
   #borrowedAt: number | undefined
-  /** Set while it reads messages and their attempts. */
+  /** Set while the mailbox loads messages and their records of attempts. */
   #isReading = false
   /** Set while a batch runs. */
   #handle: Handle<unknown> | undefined
   #batchSize = firstBatchSize
   /** Set from a failure or a postponement until the next success. */
   #failure: MessageFailure | undefined
-  /** Set while the next message is a suspect, which waits for its attempt or has it. */
+  /** Set while the next message is suspected of crashing a process, and waits for its attempt or is running. */
   #suspect: { readonly id: string; readonly trial: Trial } | undefined
   #wait: Timer | undefined
   /** When the pause ends, by the brokers' clock. */
@@ -126,7 +124,10 @@ export class Mailbox implements BatchOwner {
     return { due: this.#due.count(), attempts: failures, error, ...(reason && { reason }), retryAt }
   }
 
-  /** How long the next message has waited for its attempt. A `receive` that fails or hangs is no backlog. */
+  /**
+   * How long the next message has waited for its attempt. Time spent in `receive` is not lag, and a message that has
+   * failed or is postponed has none.
+   */
   lagMsAt(now: number): number {
     return this.#failure === undefined ? (this.#borrowedAt ?? now) - this.#due.earliestDueAt : 0
   }
@@ -143,15 +144,18 @@ export class Mailbox implements BatchOwner {
   }
 
   /**
-   * Queues for a slot, whatever the mailbox waits for. A command, or a past that may show a lone suspect, is looked at
-   * early.
+   * Asks for a slot now, even during a pause. The mailbox may pass those that wait for `concurrency` if it has a
+   * command, or a record of attempts, which may show that a message must run alone.
    */
   admit(isUrgent: boolean = this.#hasCommands): void {
     const { slots, inbox } = this.#context
     if (!this.#isRunning) slots.admit(this, () => isUrgent || inbox.attempted.of(this.entity).length > 0)
   }
 
-  /** Call it when a planned pause is over. Thousands may end at once, so they leave the queue `retry` free. */
+  /**
+   * Call it when a pause by the retry policy or `turn.postpone` ends. Thousands may end at once, so they use the queue
+   * `stuck`, and do not crowd out the quick retries in `retry`.
+   */
   retry(): void {
     this.#beginWait({ queue: 'stuck' })
   }
@@ -175,14 +179,14 @@ export class Mailbox implements BatchOwner {
     this.#wait = this.#retryAt = undefined
     slots.take(this)
     if (!this.#hasCommands && due.discards === undefined) slots.claim(this)
-    // The messages that fall due in this tick then share a batch.
+    // Wait one microtask, so that messages that become due together share a batch.
     await nextMicrotask
     let wait = this.#hasCommands && !this.isClosed ? await this.#obey() : undefined
     while (!this.isClosed && wait === undefined && (due.size > 0 || due.discards !== undefined)) {
       if (due.discards !== undefined) wait = await this.#deleteDiscarded(due.discards)
       else {
         wait = await this.#receiveNext()
-        // A request that has come meanwhile must not wait for a pause, which may take hours.
+        // A discard request that arrived during the attempt must not wait for the pause, which may last hours.
         if (due.discards !== undefined) wait = undefined
         else if (due.size > 0) wait ??= ordinaryWait
       }
@@ -265,14 +269,15 @@ export class Mailbox implements BatchOwner {
       if (reading !== undefined) await reading
       this.#isReading = false
       if (next[0] === undefined || this.isClosed) return void this.#setFailure(undefined)
-      // All bodies stay in memory, also while the entity's `start` hangs.
+      // Count all loaded bodies: they stay in memory for the whole attempt, even while the entity's `start` hangs.
       this.bytes = loaded.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
       if (slots.isOverdrawnFor(this) && this.trial === undefined) return ordinaryWait
       slots.hold(this, this.bytes)
       const before = log.of(next[0])
       if (isPausing(before, membership.brokerNow())) {
         await log.storeAgain(next[0])
-        // An erasure ends only a pause that has begun.
+        // Do not pause if an erasure may have deleted the message meanwhile: it wakes only a mailbox that is already
+        // paused.
         if (inbox.erasures !== erasures || this.isClosed) return undefined
         if (this.#failure?.attempts !== before) this.#setFailure(undefined)
       } else if (before.postponed !== undefined) await log.storeAgain(next[0])
@@ -287,7 +292,8 @@ export class Mailbox implements BatchOwner {
       if (failure !== undefined) return await this.#afterFailure(left[0], failure, batch.length)
       if (postponedUntil !== undefined) return await this.#postpone(left[0], postponedUntil)
       this.#endTrial()
-      // The next round may be long, so only a batch that was cut short makes the next one smaller.
+      // Shrink the batch size only if this batch was cut short. A batch that merely had few messages is no reason,
+      // because the wait for the next slot may be long.
       this.#batchSize = Math.max(2 * received, received === loaded.length ? this.#batchSize : 1)
       return undefined
     } catch (error) {
@@ -333,7 +339,7 @@ export class Mailbox implements BatchOwner {
     return apart < 0 ? messages : messages.slice(0, Math.max(1, apart))
   }
 
-  /** `erasures` is the inbox's count from before the messages were loaded. */
+  /** `erasures` is the value that `inbox.erasures` had before the messages were loaded. */
   #attempt(batch: DueBatch, erasures: number): Promise<BatchResult> {
     const { inbox, open } = this.#context
     if (this.isClosed) return Promise.resolve({ received: 0 })
@@ -356,18 +362,20 @@ export class Mailbox implements BatchOwner {
     if (retry !== undefined && failure.isCaused) await this.#awaitBrokerTime()
     if (message === undefined || this.isClosed) return undefined
     if (!failure.isOfFirst && size > 1) {
-      // Any message of a failed write may be at fault. Those before it must not wait for it.
+      // Any message of the batch may have caused the failure. Retry one at a time without a pause, so that the messages
+      // before the bad one are not delayed.
       this.#batchSize = 1
       return undefined
     }
     const { error, isCaused, hasNewIds = isCaused && failure.isOfFirst } = failure
-    // Counts that could not be loaded must not be replaced by lower ones. Unread named timers have no id of their own.
+    // If the stored attempt counts were not loaded, do not overwrite them with lower ones. The same goes for named
+    // timers whose record was not read, because the timer's id is then unknown.
     const isLoaded = log.isLoaded(message) && (!message.isNamed || 'value' in message)
     const before = !isLoaded && this.#failure?.id === message.id ? this.#failure.attempts : log.of(message)
     const after = afterFailure(before, error, isCaused, hasNewIds)
     const attempts = withPolicy(retry, before, after, membership.latestBrokerNow())
     const wait = this.#pauseAfter(message, attempts, error)
-    // A discard makes the mailbox load its messages during a pause. If that fails, the pause still holds.
+    // A discard request makes the mailbox load its messages during a pause. If that load fails, keep the pause.
     const isInPause = !isCaused && isPausing(before, membership.brokerNow())
     if (isLoaded && isInPause) log.setCounts(message, { ...before, failures: attempts.failures })
     else if (isLoaded && (isCaused || hasNewIds || isStuck(attempts) || isSuspect(attempts)))
@@ -384,13 +392,19 @@ export class Mailbox implements BatchOwner {
     return this.#ifStored(message, { queue: 'retry', until })
   }
 
-  /** Without its record, a pause would not survive a move, and would not end when its timer is cancelled. */
+  /**
+   * Replaces the pause with a quick retry if its record of attempts could not be written. An unstored pause would be
+   * lost when the partition moves, and would not end when its timer is cancelled.
+   */
   #ifStored(message: MessageKey, wait: Wait): Wait {
     if (wait.until === undefined || !this.#context.attempts.isUnstored(message)) return wait
     return { queue: 'stuck', pauseMs: pauses.firstMs }
   }
 
-  /** Keeps a step of the wall clock out of a pause. It waits for at most a lease. */
+  /**
+   * Waits, for at most one lease, until the estimate of the brokers' time is reliable. Otherwise a forward jump of the
+   * local wall clock would lengthen the pause.
+   */
   async #awaitBrokerTime(): Promise<void> {
     const { membership, runtime } = this.#context
     for (let looks = 0; looks < clockLooksPerLease && !this.isClosed; looks++) {

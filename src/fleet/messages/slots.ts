@@ -1,13 +1,13 @@
 /**
- * Decides which mailboxes of a member may receive now. It bounds their number, their memory and the rate of retries.
- * A slot serves one batch, and all who wait for one share a first-come queue.
+ * Decides which mailboxes of a member may receive now. It limits their number, their memory and the rate of retries. A
+ * slot is the permit for one batch, and mailboxes wait for it in one first-come queue.
  *
- * A mailbox that waits for long gives its slot back and counts as *slow*, so that calls which hang stop nobody else.
- * Only the option `concurrency` still counts it.
+ * A mailbox that has held its slot for a second gives it back and counts as *slow*, so that calls which hang do not
+ * block other mailboxes. A slow mailbox still counts towards the option `concurrency`.
  *
- * The size of a load is known only when it arrives. So while a load is *overdue*, each partition gets only its share of
- * the slots, and its overdue loads count towards that. A partition that stalls then neither piles up loads, nor stops
- * the others.
+ * A slow mailbox that still waits for a load from Kafka is *overdue*. The size of a load is unknown until it arrives,
+ * so such loads are limited by number: while any is overdue, each partition gets only an equal share of the slots, and
+ * its overdue loads count towards that share. A stalled partition then neither piles up loads nor blocks the others.
  */
 import { entryOf, takeFirst } from '../../base/maps.js'
 import { inNoCallersContext } from '../../base/reentrancy.js'
@@ -18,23 +18,26 @@ import type { Search, SearchedFleet } from './search.js'
 
 export interface SlotHolder {
   readonly partition: number
-  /** The size of the state and the bodies with which it works, or 0 if that is not known yet. */
+  /** The size of the holder's state and message bodies, or 0 if that is not known yet. */
   bytes: number
-  /** Its part of the bytes that all holders have in memory. Only `Slots` changes it. */
+  /** The bytes that `Slots` currently counts for this holder. Only `Slots` changes it. */
   heldBytes: number
   /** Set while it waits for Kafka to give it bodies or a state. */
   readonly isLoading: boolean
-  /** Set while its batch may run methods. They count towards `concurrency` also during the grace of a handover. */
+  /**
+   * Set while the holder's batch may run methods. They count towards `concurrency` even after a handover has released
+   * the slot.
+   */
   isReceiving: boolean
   /** Called when the holder reaches the front of the queue. It must `take` its slot at once. */
   resume(): void
 }
 
 /**
- * - `ordinary`: the queue itself.
- * - `suspect`: goes first, because the search for a deadly message waits for it.
- * - `retry`, `stuck`: join the queue at the rate of retries. The message has failed a few times, or many times. A pause
- *   by the retry policy counts as many.
+ * - `ordinary`: the main queue.
+ * - `suspect`: goes first, because the search for a message that crashes the process waits for it.
+ * - `retry`: after a few failures. Holders move to the main queue at `retriesPerSecond`.
+ * - `stuck`: after many failures, or a pause by the retry policy or `turn.postpone`. It shares that rate with `retry`.
  */
 export type SlotQueue = 'ordinary' | 'suspect' | 'retry' | 'stuck'
 
@@ -42,7 +45,7 @@ export interface SlotsOptions {
   readonly runtime: Runtime
   readonly search: Search
   readonly concurrency: number
-  /** While functions use up the event loop, further mailboxes would only wait for it. */
+  /** While users' functions saturate the event loop, no holder becomes slow: more mailboxes would only wait too. */
   readonly budget: Pick<LoopBudget, 'isBusy'>
   /** How many partitions share the slots. */
   partitions(): number
@@ -51,22 +54,22 @@ export interface SlotsOptions {
 }
 
 /**
- * Limits the load on what `receive` calls. All batches have about as many messages, which limits the wait of an
- * `update`.
+ * How many mailboxes may run `receive` at once, which protects what it calls, such as a database. All batches together
+ * hold about this many messages, which limits how long an `update` waits.
  */
 const maxCalling = 512
-/** The others only wait for their commit, and the more of them share a transaction, the less each costs. */
+/** Slots beyond `maxCalling` only wait for their commit. The more of them share a transaction, the less each costs. */
 const maxSlots = 2_048
-/** Further entities wait in the inbox, where they take less memory. */
+/** How many mailboxes may wait for their first slot. Further entities wait in the inbox, which takes less memory. */
 const maxNewInQueue = 2_048
 const maxBytesInSlots = 32 * 1024 * 1024
 const floorOfBatch = { messages: 64, bytes: 2 * 1024 * 1024, bytesIfUnknown: 128 * 1024 }
 const slowAfterMs = 1_000
 const maxSlow = 10_000
 const maxSlowBytes = 64 * 1024 * 1024
-/** A write keeps the old state, the new one and its request. In a stall, all mailboxes soon wait for one. */
+/** A pending write holds the old state, the new state and the request. In a stall, every mailbox soon has one. */
 const copiesInWrite = 3
-/** A retry that succeeds does not count, so that a member recovers at full speed once the cause is gone. */
+/** Successful retries do not count towards this rate, so a member recovers at full speed once the cause is gone. */
 const retriesPerSecond = 100
 
 export class Slots implements SearchedFleet {
@@ -74,14 +77,14 @@ export class Slots implements SearchedFleet {
   readonly #holders: ExpiryList<SlotHolder>
   /** The holders whose calls of `receive` have not all returned. */
   readonly #calling = new Set<SlotHolder>()
-  /** Those that count towards `concurrency`: slow ones too, but none that only carries out a command. */
+  /** The holders that count towards `concurrency`: slow ones too, but none that only carries out a command. */
   readonly #running = new Set<SlotHolder>()
   readonly #slow = new Set<SlotHolder>()
-  /** The slow holders that were loading at the last look. */
+  /** The slow holders that were still waiting for a load at the last check. */
   readonly #overdue: ExpiryList<SlotHolder>
   /** By partition, how many holders are calling or overdue. */
   readonly #active: number[] = []
-  /** By partition, the holders that reached the front of the queue while their partition had its share. */
+  /** By partition, the holders that reached the front of the queue while their partition's share was used up. */
   readonly #deferred = new Map<number, Set<SlotHolder>>()
   readonly #queues: Readonly<Record<SlotQueue, Set<SlotHolder>>> = {
     ordinary: new Set(),
@@ -89,13 +92,16 @@ export class Slots implements SearchedFleet {
     retry: new Set(),
     stuck: new Set(),
   }
-  /** Those in the queue that `admit` has added. The others have no bound, or they could keep new ones out. */
+  /**
+   * The queued holders that `admit` has added. Only these count towards `maxNewInQueue`, or mailboxes with a backlog
+   * could keep new ones out.
+   */
   readonly #new = new Set<SlotHolder>()
   readonly #allQueues = [this.#new, ...Object.values(this.#queues)]
   #heldBytes = 0
   /** The part of `#heldBytes` that the slow holders have. */
   #slowBytes = 0
-  /** The mean size of a state with its body. It begins at the limit, because sizes are known only after a load. */
+  /** The mean size of a state plus one message. It starts at 1 MB to be safe, because only a load shows a size. */
   #meanBytes = 1_000_000
   #meanMethodMs = 0
   #retries = { left: retriesPerSecond, at: 0 }
@@ -116,25 +122,26 @@ export class Slots implements SearchedFleet {
     return this.#new.size < maxNewInQueue
   }
 
-  /** Whether the partition's due entities should stay in its inbox, because it has its share of the slots. */
+  /** Whether the partition has used up its share of the slots, so that its due entities should stay in the inbox. */
   holdsBack(partition: number): boolean {
     if (this.#overdue.size === 0) return false
     return (this.#active[partition] ?? 0) >= Math.min(maxCalling, this.#limit) / this.#options.partitions()
   }
 
-  /** Whether the other holders have far more than was expected, so that this one should drop what it has loaded. */
+  /** Whether the other holders use far more memory than estimated. This holder should then drop what it has loaded. */
   isOverdrawnFor({ heldBytes }: SlotHolder): boolean {
     return this.#heldBytes - heldBytes >= maxBytesInSlots + maxSlowBytes
   }
 
-  /** An operator's command runs no method, so it passes those that wait for `concurrency`. */
+  /** Whether a command may be admitted. It runs no method, so it passes the mailboxes that wait for `concurrency`. */
   get takesCommand(): boolean {
     return this.#isAtBound ? this.hasRoom : this.takesNew
   }
 
   /**
-   * How many messages the holder's batch may have now. A busy entity must keep up when slow methods make a round long,
-   * so the floor is one message for each 10 ms of a method. Among quick methods, larger batches would only delay calls.
+   * How many messages the holder's batch may have now. Slow methods make the wait for the next slot long, and a busy
+   * entity must still keep up. So the minimum is one message per 10 ms of mean method time, within `floorOfBatch`. With
+   * quick methods, larger batches would only delay calls.
    */
   batchLimitOf({ bytes }: SlotHolder): number {
     const fitting = bytes > 0 ? floorOfBatch.bytes / bytes : floorOfBatch.bytesIfUnknown / this.#meanBytes
@@ -142,7 +149,7 @@ export class Slots implements SearchedFleet {
     return Math.max(floor, Math.ceil(Math.min(maxCalling, this.#limit) / Math.max(1, this.#holders.size)))
   }
 
-  /** Set while so many mailboxes are slow that further ones keep their slots. */
+  /** Set while the slots are full and the limit on slow mailboxes is reached, so that other messages have to wait. */
   get problem(): string | undefined {
     if (this.#hasRoomForSlow || !this.#isFull) return undefined
     const entities = `${this.#slow.size} entities with ${this.#slowBytes} bytes`
@@ -155,12 +162,15 @@ export class Slots implements SearchedFleet {
     return this.#holders.size === 0
   }
 
-  /** A slow commit runs no code of the user, so it cannot be what ends the process. */
+  /** Whether a slow holder may still run a method. One that only waits for its commit cannot crash the process. */
   get hasSlow(): boolean {
     return [...this.#slow].some((holder) => this.#running.has(holder))
   }
 
-  /** Gives the holder a slot, also if there is no room. One that may run no method keeps its place in the queue. */
+  /**
+   * Gives the holder a slot, even if none is free. If `concurrency` is used up, the holder may run no method, so it
+   * keeps its place in the queue.
+   */
   take(holder: SlotHolder): void {
     if (!this.#isAtBound) this.leaveQueue(holder)
     this.#holders.add(holder)
@@ -169,8 +179,8 @@ export class Slots implements SearchedFleet {
   }
 
   /**
-   * Counts the holder towards `concurrency`, if that has room or it is a lone suspect. False if it may run no method
-   * now.
+   * Counts the holder towards `concurrency`, if there is room or it is a suspect that runs alone. Returns whether the
+   * holder may run methods now.
    */
   claim(holder: SlotHolder, isAlone = false): boolean {
     if (isAlone || !this.#isAtBound) this.#running.add(holder)
@@ -197,8 +207,8 @@ export class Slots implements SearchedFleet {
   }
 
   /**
-   * Call it for a holder that has got new work from the inbox. With `mayPass` it goes ahead of those that wait for
-   * `concurrency`.
+   * Starts or queues a holder that has new work from the inbox. If `mayPass` returns true, the holder goes ahead of
+   * those that wait for `concurrency`.
    */
   admit(holder: SlotHolder, mayPass: () => boolean): void {
     if (this.hasRoom && (this.#isAtBound ? mayPass() : this.#queues.ordinary.size === 0))
@@ -227,7 +237,7 @@ export class Slots implements SearchedFleet {
   /** Counts at least `bytes` for the holder, until its release. */
   hold(holder: SlotHolder, bytes: number): void {
     const more = bytes - holder.heldBytes
-    // A method can outlast the release of a closed mailbox.
+    // Ignore a released holder: a method of a closed mailbox may still be running, and nothing would free its bytes.
     if (more <= 0 || !(this.#holders.has(holder) || this.#slow.has(holder))) return
     holder.heldBytes = bytes
     this.#heldBytes += more
@@ -252,7 +262,7 @@ export class Slots implements SearchedFleet {
 
   get #isFull(): boolean {
     if (this.#calling.size >= maxCalling || this.#holders.size >= this.#limit) return true
-    // Slow holders exceed their limit by what they load or write after they have given up their slots.
+    // Slow holders can grow past `maxSlowBytes` by later loads or writes. The excess counts against the slots' bytes.
     return this.#heldBytes - Math.min(this.#slowBytes, maxSlowBytes) >= maxBytesInSlots
   }
 
@@ -338,7 +348,7 @@ export class Slots implements SearchedFleet {
     if (this.takesNew || this.takesCommand) this.#options.freed()
   }
 
-  /** Retries that begin together share their transactions. */
+  /** Grants the waiting retries in groups, every 100 ms, so that they share transactions. */
   #grantLater(): void {
     this.#timer ??= this.#options.runtime.setTimer(100, () => {
       this.#timer = undefined

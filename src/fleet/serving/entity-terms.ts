@@ -48,11 +48,11 @@ export interface HandoffOptions {
   readonly graceMs: number
 }
 
-/** The deadlines of a leave that follow the one after which no further `finish` is called. */
+/** The last two deadlines of a leave. They follow the deadline after which no further `finish` is called. */
 export interface LastDeadlines {
-  /** Aborts when the calls of `finish` that still run are given up. */
+  /** Aborts when the leave stops waiting for the `finish` calls that still run. */
   readonly forFinish: AbortSignal
-  /** Aborts when the rows of finished entities are given up. */
+  /** Aborts when the leave stops waiting for the rows of finished entities to be written. */
   readonly forMembership: AbortSignal
 }
 
@@ -65,7 +65,7 @@ interface Handoff<State> {
 // limits that wait: 250 ms if the grace period is 5 s.
 const noticePartOfGrace = 1 / 20
 
-/** A fleet with millions of entities would otherwise keep all that were used within `idleMs`. */
+/** Limits the idle terms that are cheap to restart. Otherwise every one used within `idleMs` stays in memory. */
 const maxCheapIdle = 10_000
 /** How often `mustKeep` is asked again for an entity that it has kept. */
 const keptMs = 10_000
@@ -80,7 +80,7 @@ export class EntityTerms<State> {
   // Changed keys of the log whose processing was postponed because too many `start` calls were running. `get` and
   // `values` process them first, so that callers never miss an entity that this member owns.
   #backlog: readonly FleetKey[] | undefined
-  // The rows that `#takeUpAll` has not looked at yet. `get` and `values` do not wait for it, for the same reason.
+  // The owned entities that `#takeUpAll` has not reached yet. `get` and `values` take them up on demand.
   #unseen: IterableIterator<EntityName> | undefined
   readonly #slices: Slices
   readonly #endings: EndingGate
@@ -301,7 +301,7 @@ export class EntityTerms<State> {
     this.#options.warn(entity, undefined, message)
   }
 
-  /** Resolves when all lost terms have been told, so that each skipped `finish` is reported. */
+  /** Resolves when every term knows of a lost lease, so that each skipped `finish` has been reported. */
   async close(): Promise<void> {
     const { alert, abandoned } = this.#keeper
     for (const term of alert) if (term.waitingSince !== undefined) abandoned?.(term.name, term.over)
@@ -345,7 +345,8 @@ export class EntityTerms<State> {
   // up.
   #takeUp(name: EntityName, former = this.#interrupted.get(name)): void {
     const { membership, includes } = this.#options
-    // An entity of a partition has no row. One that a member of 0.3.0 writes for it takes nothing from this member.
+    // Skip names that this object does not manage. An entity of a partition has no row of its own, so a row that a
+    // member of 0.3.0 writes for it must not end its term here.
     if (!includes(name)) return
     const present = this.#served.get(name)
     if (present !== undefined) this.#loseIfTaken(present)
@@ -387,7 +388,7 @@ export class EntityTerms<State> {
   }
 
   // Warns that this member owns entities that it has not started. After a lost lease that is true of all its entities,
-  // so the warning waits for a slice that is not used up, and counts all that were taken up until then.
+  // so the warning waits until the sliced work has finished, and reports them in one count.
   async #reportDormant(name: EntityName, since = 0n): Promise<void> {
     await Promise.resolve()
     for (let pause = this.#slices.pause(0); pause !== undefined; pause = this.#slices.pause(0)) await pause
@@ -436,8 +437,8 @@ export class EntityTerms<State> {
     this.#interrupted.clear()
   }
 
-  // Other members may own the entities by now. So every signal aborts and all work ends before anything else runs.
-  // Terms at rest are told in slices, and refuse every call meanwhile.
+  // Other members may own the entities by now, so the terms in `alert` are lost synchronously: their signals abort and
+  // their handles end. Terms at rest are told later, in slices, and refuse every call meanwhile.
   async #lose(error: CoordinationError): Promise<void> {
     this.#keeper.lease.loss = [error, { why: error.message }]
     this.#keeper.lease = {}
@@ -445,7 +446,7 @@ export class EntityTerms<State> {
     this.#losing = this.#forLost(() => undefined)
     for (const served of this.#keeper.alert) served.checkLease()
     for (const list of this.#idleLists) list.clear()
-    // The other listeners must hear of the loss before the first term is over.
+    // Await before any term is over, so that the membership's other listeners hear of the loss first.
     await this.#losing
     await this.#forLost((served) => served.unpark())
   }

@@ -43,12 +43,13 @@ export interface EntityHooks<State> {
 }
 
 /**
- * The partition that an entity belongs to. It has the row and the term, so the entity is neither claimed nor released.
+ * The partition that an entity belongs to. The partition has the row in the fleet's log and the term, so the entity
+ * itself is neither claimed nor released.
  */
 export interface EntityPartition {
   readonly name: EntityName
   readonly term: bigint
-  /** The fleet has neither `start` nor `finish`, so nobody can tell when a term of an entity begins or ends. */
+  /** The fleet has neither `start` nor `finish`, so the user's code cannot see an entity's term begin or end. */
   readonly isBare: boolean
   ended(served: object): void
 }
@@ -79,9 +80,9 @@ export interface TermKeeper<State> extends EntityContext<State> {
   readonly deadlines: Deadlines<OpenWaiter>
   readonly endings: Pick<EndingGate, 'countUnwritten'>
   readonly idleStates: Pick<IdleStateCache, 'add'>
-  /** The terms that must hear of a lost lease at once. It includes all that are not `isAtRest`. */
+  /** The terms that are told at once when the lease is lost. The set includes every term that is not `isAtRest`. */
   readonly alert: Set<ServedEntity<State>>
-  /** Shared by all terms that begin between two losses of the member's lease, so that one assignment loses them all. */
+  /** Shared by all terms that begin between two losses of the member's lease. Setting `loss` marks them all as lost. */
   lease: { loss?: readonly [CoordinationError, Ending] }
   used(served: ServedEntity<State>): void
   unused(served: ServedEntity<State>): void
@@ -127,7 +128,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   #abandon: (() => void) | undefined
   #ending: Ending | undefined
   #lost: CoordinationError | undefined
-  /** The term was lost while none of the user's functions ran, and only `unpark` is left to do. */
+  /** Set if the term was lost while it was dormant or serving. Its handles have ended, and `unpark` ends the term. */
   #isParked = false
   #waitingSince: number | undefined
   /** The handles passed to `start` and `finish`. They are not in `#handles`, so the entity can still go idle. */
@@ -160,7 +161,8 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
       readonly last: LastTerm | undefined
       readonly handoffReason: EntityReason | undefined
       /**
-       * The object that served the same term before. Nobody else has owned the entity since, so its state still holds.
+       * The object that served the same term before. Nobody else has owned the entity since, so its cached state is
+       * still valid.
        */
       readonly former: ServedEntity<State> | undefined
       readonly partition?: EntityPartition
@@ -190,15 +192,18 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
   }
 
   /**
-   * Whether the next term would begin without `start`, and with the load of a single record. A function that was given
-   * up may still run, and those of the next term would overlap it.
+   * Whether the next term would need no `start`, and would load only one record. False while the turn queue is busy: a
+   * function that has timed out may still run, and would overlap the next term's functions.
    */
   get isCheapToRestart(): boolean {
     const queue = this.#queue
     return this.#partition?.isBare === true && queue?.hasIdRecords !== true && queue?.isAtRest !== false
   }
 
-  /** Whether nothing runs for an idle term and nobody has its signal, so that only a call could notice its loss. */
+  /**
+   * Whether the term is idle, nothing runs for it, and nobody has taken the signal of `start`'s handle. Such a term
+   * need not be told of a lost lease until its next call.
+   */
   get isAtRest(): boolean {
     return !this.isInUse && this.#queue?.isAtRest !== false && this.#ownership?.hasSignal !== true
   }
@@ -225,7 +230,10 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     return this.#queue?.hasIdRecords === true
   }
 
-  /** Undefined unless the running code was called from the function of an update. It tells whether that still runs. */
+  /**
+   * If the caller runs inside an update of this entity, returns a check for whether that update's function is still
+   * running. Otherwise undefined.
+   */
   get callingUpdate(): (() => boolean) | undefined {
     const queue = this.#queue
     const current = queue?.isCalledWithin === true ? queue.current : undefined
@@ -304,7 +312,10 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     return this.#started
   }
 
-  /** Whether such a handle belongs to a routed request that was let in, or replaces another. No limit refuses it. */
+  /**
+   * Whether a new handle of this kind is exempt from `maxHandles`: it replaces an exclusive handle, or a routed request
+   * already holds the entity. A `hold` handle is never exempt.
+   */
   hasPlaceFor(kind: HandleKind): boolean {
     const replaces = kind === 'exclusive' && this.#exclusive !== undefined && this.#handles?.has(this.#exclusive)
     return replaces === true || (kind !== 'hold' && this.#holds > 0)
@@ -418,7 +429,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     else this.#ownership?.askToStop(this.#lost ?? ending.why)
   }
 
-  /** Lets a term that nobody uses end after the idle time. */
+  /** Starts the idle timer, if the term is dormant or serving and nobody uses it. */
   beIdle(): void {
     if (!this.isInUse && (this.phase === 'dormant' || this.phase === 'serving')) this.#keeper.unused(this)
   }
@@ -438,12 +449,12 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     this.#abandon?.()
   }
 
-  /** Applies a loss of the lease. A term at rest hears of it late, so whatever uses a term must call this first. */
+  /** Marks the term as lost if its lease was lost. A term at rest is told late, so call this before using a term. */
   checkLease(): void {
     if (this.#lease.loss !== undefined && this.#phase !== 'over') this.lose(...this.#lease.loss)
   }
 
-  /** Call it before anything begins that a lost lease must end at once. */
+  /** Adds the term to `TermKeeper.alert`. Call it before starting work that must stop as soon as the lease is lost. */
   beAlert(): void {
     if (this.phase !== 'over') this.#keeper.alert.add(this)
   }
@@ -488,7 +499,10 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
     return caller === this.#ownership ? answer.finally(() => this.#countIdleState()) : answer
   }
 
-  /** A refusal would fail the `start`, `finish` or turn that has made the update, and those have their own bounds. */
+  /**
+   * Refuses an update if too many wait during a stall. Updates from `start`, `finish` or a turn are exempt: a refusal
+   * would fail that function, and those functions are limited separately.
+   */
   refusalOfUpdate(handle: Handle<unknown>): Promise<never> | undefined {
     const { stall } = this.#keeper
     if (!stall.refusesUpdate(this.#updates, this.#keeper.membership)) return undefined
@@ -631,7 +645,7 @@ export class ServedEntity<State> implements HandleTools, StateHolder {
 
   async #erase(): Promise<void> {
     try {
-      // If the row then cannot be deleted, the term goes on. It must not keep the deleted state in memory.
+      // Drop the cached state now: if deleting the row fails later, the term goes on and must not see the erased state.
       this.#queue = undefined
       this.#hasBegunErasure = true
       this.#isErased = (await this.#keeper.durables?.erase(this, this.#ending?.request)) !== false

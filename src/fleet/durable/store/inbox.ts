@@ -1,9 +1,10 @@
 /**
- * The only holder of the pending messages of one partition, so the watermark needs nothing else. It is a part of the
- * partition's index, which has their keys. Their bodies stay in Kafka.
+ * Tracks all pending messages of one partition, so the message watermark can be computed from it alone. It is part of
+ * the partition's index, which has the messages' keys. Their bodies stay in Kafka.
  *
- * A message is *waiting*, *held* behind an open transaction, *due* for its entity's mailbox, or *stopped* by the
- * watermark. The named timers of an entity wait as one message, which is due with the earliest of them.
+ * A message is *waiting*, *held* behind an open transaction, *due* for its entity's mailbox, or *stopped*, because the
+ * watermark says that it was already deleted. All named timers of an entity wait as one message, which is due when the
+ * earliest timer is.
  */
 import { utf8 } from '../../../format/bytes.js'
 import { parseAttemptsKey } from '../../../format/fleet/attempts.js'
@@ -44,7 +45,7 @@ export interface InboxOptions {
   openBatches(): readonly OpenBatch[]
   /** Resolves when the record's marker was read, or the wait has failed. */
   settled(record: SettledRecord): Promise<void>
-  /** Called for a message that lies in another partition than its entity. */
+  /** Called for a message that was written to a partition other than its entity's. */
   misplaced(offset: bigint): void
   /** Called when there may be new work for the owner of the partition. */
   changed(): void
@@ -57,45 +58,45 @@ export interface StoredWatermark {
 
 export const noWatermark: StoredWatermark = { watermark: undefined, offset: -1 }
 
-/** The first message of its kind and entity in an open transaction. */
+/** A message in an open transaction. It holds back the later messages of its lane (see `laneOf`). */
 interface OpenMessage {
   readonly rank: number
   readonly record: SettledRecord
 }
 
-/** The due messages of one lane that wait for the marker of an earlier one. */
+/** The due messages of one lane that wait for the transaction marker of an earlier message. */
 interface Hold {
   readonly entity: EntityName
   readonly behind: SettledRecord
   readonly queue: MessageQueue
 }
 
-/** References to deleted messages stay in the queue until they outnumber the pending ones by so many. */
+/** References to deleted messages are purged from the queue once they outnumber the pending messages by this many. */
 const maxSpareRefs = 1_024
-/** Reports name no entity with fewer due messages, and so look at few entities. */
+/** Reports list only entities with at least this many due messages, so building a report visits few entities. */
 const longQueue = 100
 const noneDue = { dueAt: Number.POSITIVE_INFINITY }
 
 export class Inbox {
-  /** Stopped messages do not count. */
+  /** How many messages are pending, without the stopped ones. */
   count = 0
-  /** The newest record of a watermark that the index has read. Its `watermark` is undefined if it does not count. */
+  /** The newest watermark record that the index has read. Its `watermark` is undefined if the record does not apply. */
   storedWatermark: StoredWatermark = noWatermark
   /** The greatest offset and due time that a deleted message may have had. Both are negative if none was deleted. */
   readonly deleted = { offset: -1, dueAt: -1 }
-  /** Counts the erasures of messages by this member. A message that was loaded before one may be gone. */
+  /** Counts this member's erasures of messages. A message loaded before the count rose may have been deleted. */
   erasures = 0
   /** Counts the messages that this member has begun to receive. */
   runs = 0
   readonly commands: OpenCommands = new OpenCommands()
   attempted: AttemptedMessages = new AttemptedMessages((message) => this.#offsetOf(message))
-  /** The entities that were forgotten while they had due messages. The owner takes them out. */
+  /** The entities that were forgotten while they had due messages. `Mailboxes.passRequests` empties the list. */
   readonly forgotten: EntityName[] = []
   /** The requests that `takeDiscards` has not returned, by the id of their message. */
   readonly #discards = new Map<string, MessageKey>()
   /** By the offset of a record of named timers, how many it holds. The usual count of 1 is left out. */
   readonly #timerCounts = new Map<number, number>()
-  /** By offset, the messages that have come back below the watermark. */
+  /** By offset, the deleted messages that have reappeared, as from a stale replica. The watermark covers them. */
   readonly #stopped = new Map<number, MessageRef>()
   /** The offsets of messages whose keys are malformed, or belong to another partition. */
   readonly #ignored = new Set<number>()
@@ -104,14 +105,14 @@ export class Inbox {
   /** The messages that are held back, by `laneOf`. */
   readonly #held = new Map<string, Hold>()
   readonly #due = new Map<EntityName, DueMessages>()
-  /** Those of `#due` that do not pause. A figure that is read often must not cost more for each entity that does. */
+  /** The entries of `#due` that are not paused. Metrics walk only these, so paused entities cost them nothing. */
   readonly #unpaused = new Set<DueMessages>()
-  /** How many messages the others have. */
+  /** How many due messages the paused entities have. */
   #pausedMessages = 0
-  /** Those of `#due` that have had a long queue. */
+  /** The entries of `#due` whose size has reached `longQueue` at some time. */
   readonly #long = new Map<EntityName, DueMessages>()
   readonly #openIn = new WeakMap<OpenBatch, readonly (readonly [lane: string, OpenMessage])[]>()
-  /** Spares each reading of the metrics a walk over thousands of failing entities. */
+  /** Caches the earliest due time in `#unpaused`, so that reading the metrics does not walk thousands of entities. */
   #oldest: { readonly due?: DueMessages; readonly dueAt: number } = noneDue
   #areTimersNext = false
 
@@ -135,7 +136,7 @@ export class Inbox {
     return Math.min(this.earliestWaitingAt, this.#oldest.dueAt)
   }
 
-  /** The same, for the messages that no mailbox has yet. */
+  /** As `earliestDueAt`, but only for the messages that no mailbox has yet. */
   get earliestWaitingAt(): number {
     const queue = this.#waiting
     while (queue.earliest.first !== undefined && !this.#isPending(queue.earliest.first)) queue.earliest.take()
@@ -149,7 +150,7 @@ export class Inbox {
     return [...this.#long].flatMap(([entity, { size }]) => (size < longQueue ? [] : { entity, due: size }))
   }
 
-  /** It may be too high, because a deleted message counts until its reference reaches the front of the queue. */
+  /** The count may be too high, because a deleted message counts until its reference reaches the front of the queue. */
   dueCountAt(now: number): number {
     let count = this.#pausedMessages + this.#waiting.undelayed.size + this.#waiting.timers.countDue(now)
     for (const { queue } of this.#held.values()) count += queue.size
@@ -171,12 +172,12 @@ export class Inbox {
     return ref && this.#messageAt(ref)
   }
 
-  /** Finds messages that are held back by a record which was appended at or before this time of the broker. */
+  /** Finds a lane that is held back by a record appended at or before `time`, on the brokers' clock. */
   heldSince(time: number): Omit<Hold, 'queue'> | undefined {
     return [...this.#held.values()].find(({ behind }) => Number(behind.appendTime) <= time)
   }
 
-  /** Call it when the partition is read again. No earlier reference finds its message afterwards. */
+  /** Call it when the partition is read again from its start. All earlier `MessageRef`s are then invalid. */
   clear(): void {
     this.count = 0
     this.storedWatermark = noWatermark
@@ -190,7 +191,7 @@ export class Inbox {
     this.#timerCounts.clear()
   }
 
-  /** Call it when the index has taken a record of a message or a discard, with the offset that the key had before. */
+  /** Call it when the index has read a record of a message or a discard. `replaced` is the key's previous offset. */
   take(key: Uint8Array, record: SettledRecord, replaced: number | undefined): void {
     if (keyKind(key) === 'discard') return void this.#takeDiscard(key, record)
     if (replaced !== undefined && !this.#stopped.delete(replaced) && !this.#ignored.delete(replaced)) this.count -= 1
@@ -198,7 +199,7 @@ export class Inbox {
     if (record.value === null) return void this.#takeTombstone(record)
     const message = this.#parse(key, record)
     if (message === undefined) return void this.#ignored.add(Number(record.offset))
-    // Its record of attempts may have come first, when the message had no offset.
+    // If the message's record of attempts was read first, add it again, now that the message has an offset.
     if (this.attempted.has(message.id)) this.attempted.add(message)
     const { isTimer, dueAt, offset } = timingOf(message, record)
     this.count += 1
@@ -265,15 +266,13 @@ export class Inbox {
     return this.stops(ref) ? undefined : this.#messageAt(ref)
   }
 
-  /**
-   * Whether the watermark shows the message as deleted. If the index still has it, it counts as stopped from now on.
-   */
+  /** Whether the watermark says that the message was deleted. If the index still has it, this marks it as stopped. */
   stops(ref: MessageRef): boolean {
     if (this.#stopped.has(ref.offset)) return true
     if (!covers(this.storedWatermark.watermark, ref)) return false
     const key = this.#options.offsets().keyWith(ref.hash, ref.offset)
     if (key === undefined) return true
-    // The entity finds these timers void, and deletes them.
+    // Do not stop named timers: the entity sees that the watermark covers their record, and deletes it.
     if (keyKind(key) === 'timers') return false
     this.#stopped.set(ref.offset, ref)
     this.count -= 1
@@ -282,7 +281,8 @@ export class Inbox {
   }
 
   /**
-   * Stops all that the watermark covers, so that counts and discards do not depend on a message's place in the queue.
+   * Stops all waiting messages that the watermark covers now. Otherwise counts and discards would be wrong until each
+   * message reached the front of the queue.
    */
   stopCovered(): void {
     const { watermark } = this.storedWatermark
@@ -301,7 +301,7 @@ export class Inbox {
     return !message.isNamed && this.#stopped.has(this.#offsetOf(message) ?? -1)
   }
 
-  /** As the index shows it, except that this member's own tombstones count at once. */
+  /** Whether the index still has the message, and this member has not committed a tombstone that the index lacks. */
   isUndeleted({ hash, offset }: MessageRef): boolean {
     const key = this.#options.offsets().keyWith(hash, offset)
     return key !== undefined && !this.#options.isReplaced(key, offset)
@@ -315,9 +315,9 @@ export class Inbox {
   }
 
   /**
-   * Moves the messages that are due at `now` to `dueOf` their entities, and yields the entity of each. A step may yield
-   * nothing, so that the caller can limit its work. Timers and undelayed messages alternate, so a flood of one kind
-   * does not stop the other. The caller must not await anything between two steps.
+   * Moves each message that is due at `now` to its entity's `DueMessages`, and yields the entity. It yields undefined
+   * for a skipped message, so that the caller can limit its work. Timers and undelayed messages alternate, so a flood
+   * of one kind does not starve the other. The caller must not await anything between two steps.
    */
   *admitDue(now: number): Generator<EntityName | undefined> {
     if (this.#waiting.undelayed.size + this.#held.size === 0 && this.nextTimerAt > now) return
@@ -356,7 +356,7 @@ export class Inbox {
     if (due === this.#oldest.due) this.#oldest = noneDue
   }
 
-  /** All that is left for the entity waits again, because this member may own the partition again. */
+  /** Puts the entity's remaining messages and discards back in the queue: this member may own the partition again. */
   release(entity: EntityName): void {
     const due = this.#due.get(entity)
     this.#due.delete(entity)
@@ -456,7 +456,7 @@ export class Inbox {
     return message?.isDiscard === false ? [[laneOf(message), { rank: rankOf(timingOf(message, record)), record }]] : []
   }
 
-  /** Undefined for a record that another producer has put into the wrong partition, too. */
+  /** Undefined if the key is malformed, or another producer has written the record to the wrong partition. */
   #parse(key: Uint8Array, { offset, value }: SettledRecord): ReturnType<typeof parseMessageKey> {
     const { fleet, misplaced } = this.#options
     const message = parseMessageKey(fleet, key)
@@ -493,12 +493,12 @@ export class Inbox {
   }
 }
 
-/** The messages of one lane are received in order. */
+/** A lane's messages are received in order. Each entity has one lane for undelayed messages, and one for timers. */
 function laneOf({ afterMs, entity, isNamed }: MessageKey): string {
   return afterMs === 0 && !isNamed ? entity : `/${entity}`
 }
 
-/** A state topic always has the broker's append times, because members refuse any other. */
+/** `appendTime` is always set, because members refuse a state topic that does not use `LogAppendTime`. */
 function timingOf({ afterMs }: MessageKey, { offset, appendTime = 0n }: SettledRecord): Omit<MessageRef, 'hash'> {
   return { isTimer: afterMs > 0, dueAt: Number(appendTime) + afterMs, offset: Number(offset) }
 }

@@ -27,13 +27,13 @@ export interface IndexOptions {
   readonly lastMessage: { at: number } | undefined
   readonly runtime: Runtime
   readonly values: PartitionValues | undefined
-  /** Keeps the bodies of undelayed messages, which are due at once. */
+  /** Caches the bodies of undelayed messages, because they are needed at once. */
   readonly bodies: PartitionValues | undefined
   /** Gives the deadline of one read to the end. */
   deadline(): Deadline
   ended(error: CoordinationError): void
   completed(): void
-  /** Called when a complete index shows an erasure that is new to it. */
+  /** Called when the index is complete and has read an erasure that it has not reported yet. */
   erased(): void
   /** Called if a record about the topic's layout is written after the index is complete. */
   layoutChanged(): void
@@ -44,16 +44,16 @@ export interface IndexOptions {
 type OpenRecords = ReadonlyMap<string, readonly SettledRecord[]>
 
 const unlimited: Deadline = { expiresAt: Number.POSITIVE_INFINITY }
-/** A watermark's record and its commit marker take two offsets. They alone are no reason to write another. */
+/** A message watermark and its commit marker take two offsets. They must not trigger yet another watermark. */
 const offsetsOfWatermark = 2
 
-/** After so long without a message, the owner no longer fetches after each of its own commits. */
+/** After this long without a message, the owner lets its Fetches lag, instead of fetching after each own commit. */
 const quietMs = 5_000
 
 export class StateIndex {
   /** Set while this member owns the partition. */
   soleWriter: SoleWriter | undefined
-  /** Spares a fleet without named timers the search for them. It is never cleared. */
+  /** Set once a record of named timers was seen, and never cleared. While false, loads do not look for timers. */
   mayHaveTimers = false
   /** Indexes that nobody waits for are built in the order of their ranks. */
   rank = 0
@@ -61,11 +61,11 @@ export class StateIndex {
   readonly erasures: Erasures = new Erasures()
   readonly #options: IndexOptions
   readonly #ends: SharedRequests<OpenRecords>
-  /** The read to the end that has not begun. A take-over brings thousands of loads in one tick. */
+  /** The next read to the end, shared by all callers until it begins. A takeover starts thousands of loads at once. */
   #next: Promise<OpenRecords> | undefined
   #offsets = new NewestOffsets(0)
   #idRecordDates = new KeyHashTable(0)
-  /** False during a read from the earliest offset, when a missing key proves nothing. */
+  /** False while the partition is read from its earliest offset. A key that the index lacks may then still exist. */
   #isComplete = false
   #isClosed = false
   #undecodable: { readonly offset: bigint; readonly reason: string } | undefined
@@ -97,7 +97,8 @@ export class StateIndex {
       caughtUp: () => {
         this.#isComplete = true
         this.inbox.stopCovered()
-        // A hole may be all that is left of a receipt.
+        // Compaction may have removed a received message and its tombstone, leaving only a gap in the offsets. So the
+        // next message watermark must cover the gaps.
         this.inbox.trackDeleted(Number(options.tailer.holesEndOf(options.partition)) - 1 - offsetsOfWatermark)
         options.completed()
         if (this.erasures.lastAt >= 0) options.erased()
@@ -136,8 +137,8 @@ export class StateIndex {
   }
 
   /**
-   * Reads the partition to an end that is asked for after this call, and returns the key's offset there. It waits for
-   * the marker of an open transaction only if that has a record of this key.
+   * Reads the partition to an end offset that is requested after this call, and returns the key's newest offset. It
+   * waits for an open transaction's marker only if that transaction has a record of this key.
    *
    * @throws as `Tailer.readToEnd`; `TOPIC` if a batch that cannot be read may hold the key.
    */
@@ -151,7 +152,7 @@ export class StateIndex {
     throw coordinationError('TOPIC', message, { topic: tailer.topic })
   }
 
-  /** Whether `offsetOf` gives what `newestOffsetOf` would. */
+  /** Whether the index is up to date for the key, so that `offsetOf` can replace `newestOffsetOf`. */
   isCurrent(key: Uint8Array): boolean {
     return this.#isComplete && this.#undecodable === undefined && this.soleWriter?.isIndexed(keyText(key)) === true
   }
@@ -171,8 +172,8 @@ export class StateIndex {
   }
 
   /**
-   * Brings the wanted keys up to date. A transaction that looks open may be committed, so it waits for the marker of
-   * each that has such a key.
+   * Brings the wanted keys up to date. It waits for the marker of each open transaction that has such a key, because
+   * that transaction may already be committed.
    * @throws as `newestOffsetOf`
    */
   async readPast(isWanted: (key: Uint8Array) => boolean, deadline: Deadline): Promise<void> {
@@ -198,7 +199,7 @@ export class StateIndex {
     return offset === undefined ? undefined : BigInt(offset)
   }
 
-  /** Reads to an end that is asked for after this call, and on to the markers of the chosen open records. */
+  /** Reads to an end offset that is requested after this call, then waits for the chosen open records' markers. */
   async #readPast(choose: (open: OpenRecords) => readonly SettledRecord[], deadline: Deadline): Promise<void> {
     const { tailer, partition } = this.#options
     do {
@@ -211,7 +212,10 @@ export class StateIndex {
     } while (!this.#isComplete)
   }
 
-  /** A message whose marker is still to come counts too, or it would wait for a second rest. */
+  /**
+   * Whether Fetches may lag, because no message has come lately. A message in an open transaction counts as traffic, or
+   * it would be delayed twice: once for its record, and once for its marker.
+   */
   get #isQuiet(): boolean {
     const { lastMessage, runtime, tailer, partition } = this.#options
     if (lastMessage === undefined) return true
@@ -248,7 +252,7 @@ export class StateIndex {
 
   async #settled({ offset, producerId }: SettledRecord): Promise<void> {
     const { tailer, partition, deadline, runtime } = this.#options
-    // A wait that fails at once must not be repeated at once.
+    // Sleep after a failure, so that a read that fails at once does not cause a busy loop.
     await tailer
       .readTo(partition, offset, deadline(), producerId)
       .catch(() => (this.#isClosed ? undefined : sleep(runtime, 100)))

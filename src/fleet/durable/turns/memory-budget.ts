@@ -1,9 +1,10 @@
 /**
- * Bounds the states and inputs that a member's calls, reads and updates have in use. Further ones wait before they
- * begin, where a caller that gives up leaves nothing behind. Messages have a bound of their own, the slots.
+ * Limits the memory for the states and inputs of a member's calls, reads and updates. Work over the limit waits before
+ * it begins, so a caller that gives up leaves nothing behind. Messages have their own limit, in `Slots`.
  *
- * The first bound covers what waits for Kafka. That ends without any code of the user, so everybody may wait for it.
- * The second covers functions that have not returned. They may await inner calls, so those never wait for it.
+ * There are two limits. The first covers bytes that wait for Kafka. They are freed without any user code, so all work
+ * may wait for them. The second covers functions that have not returned. Those may be awaiting inner calls, so an inner
+ * call never waits for this limit: it could deadlock.
  */
 import { heapLimitBytes } from '../../../base/heap.js'
 import { takeFirst } from '../../../base/maps.js'
@@ -19,25 +20,25 @@ import type { EntityStorage, LoadedEntity } from './storage.js'
  */
 export type Demand = 'inner' | 'light' | 'heavy'
 
-/** A load's size is known only afterwards. */
+/** The smallest estimate for a load, whose real size is known only when it has finished. */
 const leastLoadBytes = 32 * 1024
 /**
- * If no load has ended for so long, those under way stop counting, so that one stalled partition does not hold up the
- * others. While loads end, further ones would only queue behind them until they time out.
+ * If no load has ended for this long, the pending loads stop counting, so that one stalled partition does not block the
+ * others. While loads do end, the limit stays: more loads would only queue behind them and time out.
  */
 const periodMs = 1_000
 /** The loads that were admitted together may exceed a bound by this factor. */
 const overdraft = 1.5
 
 export class MemoryBudget {
-  /** Each of these bytes is on the heap about twice: as the committed state and as the new one. */
+  /** The first limit. Each counted byte is on the heap about twice: in the committed state and in the new one. */
   readonly maxBytes: number = heapLimitBytes() / 16
   readonly #runtime: Runtime
   readonly #stall: Stall
   readonly #queues: Readonly<Record<Demand, Set<() => void>>> = { inner: new Set(), light: new Set(), heavy: new Set() }
   #heldBytes = 0
   #runningBytes = 0
-  /** The estimated size of the loads that count. */
+  /** The estimated size of the pending loads. Replacing the object makes those loads stop counting. */
   #loads = { bytes: 0 }
   #hasLoadEnded = false
   #meanLoadBytes = 0
@@ -65,7 +66,7 @@ export class MemoryBudget {
     return !this.#isAdmitting && this.#hasRoomFor(demand)
   }
 
-  /** Calls `begin` when there is room. It must `hold` or `load` at once what it needs. */
+  /** Calls `begin` when there is room. `begin` must synchronously call `hold` or `load` for what it needs. */
   enqueue(demand: Demand, begin: () => void): void {
     this.#queues[demand].add(begin)
     this.#checkLater()
@@ -91,7 +92,7 @@ export class MemoryBudget {
   /** As `storage.load`, but counts the load while it waits for Kafka. */
   load(storage: EntityStorage, calledAt: number, deadline?: number): LoadedEntity | Promise<LoadedEntity> {
     const loading = storage.load(calledAt, deadline)
-    // The first read of a partition may take minutes, and is no stall.
+    // Do not count a load that waits for the partition's first read: that may take minutes, and is not a stall.
     if (loading instanceof Promise && storage.isIndexed !== false) this.#count(loading)
     return loading
   }
@@ -115,7 +116,7 @@ export class MemoryBudget {
     return demand !== 'heavy' || !this.#stall.isHeapFilledBy(this.#runningBytes)
   }
 
-  /** Not at once, because whoever frees bytes is in the middle of its own work. */
+  /** Admits waiting work in a microtask, because the caller that frees bytes is in the middle of its own work. */
   #admitSoon(): void {
     if (this.#isAdmitting || this.waiting === 0) return
     this.#isAdmitting = true
@@ -136,7 +137,7 @@ export class MemoryBudget {
     return order.find((demand) => this.#queues[demand].size > 0 && this.#hasRoomFor(demand))
   }
 
-  /** The timer runs only while somebody waits. It also finds the room that a garbage collection has made. */
+  /** Checks for room every second while work waits. That also notices memory that a garbage collection has freed. */
   #checkLater(): void {
     if (this.waiting === 0) {
       this.#timer?.cancel()

@@ -1,9 +1,10 @@
 /**
- * The committed ids of one entity with their answers, and how a write stores more of them. No clock and no I/O.
+ * The committed idempotency ids of one entity with their answers, and the plan for a write that adds more. No clock and
+ * no I/O.
  *
- * The newest ids are in a header of the state's record. When they outgrow it, they move into an id record, which is
- * never written again. So a write costs what is new, however many ids there are. An entity of a definition keeps only
- * the ids of such a record in memory, because hardly any answer is asked for again.
+ * The newest ids are in a header of the state's record. When they outgrow the header, they move into an *id record*,
+ * which is never rewritten. So the cost of a write depends only on its new ids. An entity of a definition keeps an id
+ * record's ids in memory without their answers, because an answer is rarely needed again.
  */
 
 import { splitBySize } from '../../../base/split-by-size.js'
@@ -19,21 +20,21 @@ export interface NewId {
   readonly id: string
   /** JSON; undefined if the update returned undefined. */
   readonly answer: string | undefined
-  /** Of the update's fingerprint. */
+  /** The digest of the update's fingerprint. */
   readonly digest?: string | undefined
-  /** Set for the library's id of a call: the latest deadline of its attempts. */
+  /** Set if the library generated the id for a call: the latest deadline that any attempt of that call can have. */
   readonly deadline?: number | undefined
-  /** Set in place of `answer`: the number of the id record that has it, and its length. */
+  /** Set if `answer` was dropped from memory: the number of the id record that has it, and the answer's length. */
   readonly record?: number
   readonly answerLength?: number
 }
 
 export interface RememberedId extends NewId {
-  /** When it was committed at the latest, in monotonic ms. */
+  /** An upper bound of the id's commit time, in monotonic ms. */
   readonly at: number
 }
 
-/** The monotonic times of a write, and what it stores of other clocks. */
+/** `now` and `oldestCall` are in monotonic ms. `clocks` are the readings of other clocks that the write stores. */
 export interface WriteTimes {
   readonly now: number
   /** When the oldest waiting update was called. Ids that had not expired then are kept for it. */
@@ -41,7 +42,10 @@ export interface WriteTimes {
   readonly clocks: WriteClocks | undefined
 }
 
-/** The ids as the topic has them. `records` are the last id records; those from `first` up to them have expired. */
+/**
+ * The ids as loaded from the topic. Its id records are numbered `first` to `next - 1`. `records` holds the last of
+ * them; the earlier ones have expired, unless `unread` is set.
+ */
 export interface LoadedIds {
   readonly first: number
   readonly next: number
@@ -74,7 +78,7 @@ export function charactersOf({ id, answer = '', answerLength = answer.length, di
   return id.length + answerLength + digest.length + 12
 }
 
-/** The form in which a definition's entity keeps an id of the record with this number. */
+/** Replaces a long answer with the number of the id record that has it, to save memory. */
 export function withoutAnswer(one: RememberedId, record: number): RememberedId {
   const { id, answer = '', digest, at } = one
   return answer.length <= maxKeptCharacters
@@ -94,7 +98,7 @@ export class RememberedIds {
   readonly #isOfDefinition: boolean
   #deadline: number
   #unread: LoadedIds['unread']
-  /** An entity that only receives messages has no ids. */
+  /** Created on first use, because an entity that only receives messages has no ids. */
   #byId: Map<string, RememberedId> | undefined
   readonly #records: (readonly RememberedId[])[]
   #first: number
@@ -114,7 +118,7 @@ export class RememberedIds {
     for (const one of newest) this.#remember(one)
   }
 
-  /** It may include expired ids that share a record with one that is not. */
+  /** The count may include expired ids that share an id record with a live one. */
   get count(): number {
     return (this.#byId?.size ?? 0) + (this.#unread?.count ?? 0)
   }
@@ -128,7 +132,10 @@ export class RememberedIds {
     return this.#characters - this.#droppedCharacters
   }
 
-  /** Whether a record that was not read may have the id of a call with this deadline, or any other id. */
+  /**
+   * Whether an unread id record may hold the id of a call with this deadline. Without `deadline`, whether any id record
+   * is unread.
+   */
   mayLack(deadline = 0): boolean {
     return this.#unread !== undefined && deadline <= this.#unread.deadline
   }
@@ -156,7 +163,7 @@ export class RememberedIds {
     return found === undefined || this.#isExpired(found, calledAt) ? undefined : found
   }
 
-  /** With `isAdding`, a further id is about to be committed. */
+  /** How long until the newest id expires. With `isAdding`, that is an id which is about to be committed. */
   msUntilExpired(now: number, isAdding: boolean): number {
     const newestAt = isAdding ? now : (this.#newest.at(-1) ?? this.#records.at(-1)?.at(-1) ?? this.#unread)?.at
     return newestAt === undefined ? 0 : Math.max(0, newestAt + this.#idMs - now)

@@ -13,9 +13,9 @@ import type { MethodCall, MethodHooks } from './methods.js'
 export interface UpdateCaller {
   /** Set once the library has ended the handle. An update whose function has not returned by then writes nothing. */
   readonly endError: Error | undefined
-  /** Set if its updates receive messages. */
+  /** Set if the handle's updates receive messages. */
   readonly delivery?: Delivery | undefined
-  /** Set if its update is a call of a method. */
+  /** Set if the update is a call of a method. */
   readonly call?: MethodCall | undefined
   /** As in `MethodCall`. */
   readonly ignoresState?: boolean
@@ -24,13 +24,16 @@ export interface UpdateCaller {
 export interface Delivery {
   readonly attempt: number
   /**
-   * Rises with each run that the message has ended by itself. A death, a refused write or a slow inner call does not
-   * count.
+   * Part of the ids of the method's inner calls. It rises when the method itself fails or postpones the message. After
+   * a crash, a refused write or a slow inner call it stays, so the repeated inner calls keep their ids.
    */
   readonly round: number
-  /** No other update of the entity shares the write, so none is aborted with it. */
+  /** Set if no other update of the entity may share the write, so that a failed write aborts no other update. */
   readonly commitsAlone: boolean
-  /** Called when the entity's state is loaded. False if there is no memory for it, so that no update may run. */
+  /**
+   * Called when the entity's state is loaded. Returns false if there is no memory for it. The messages are then skipped
+   * and the mailbox retries, unless other updates wait for the state too.
+   */
   takesState(bytes: number): boolean
   /** Called when the function of one of its updates has returned or thrown. */
   returned(): void
@@ -41,7 +44,7 @@ export class Update {
   readonly id: string | undefined
   readonly digest: string | undefined
   readonly caller: UpdateCaller
-  /** In monotonic ms. An id counts as known if it was at this time, however long the update waits. */
+  /** In monotonic ms. Ids expire relative to this time, so an id cannot expire while the update waits. */
   readonly calledAt: number
   readonly answer: Promise<unknown>
   sends: PreparedSend[] = []
@@ -49,13 +52,16 @@ export class Update {
   timers: readonly StoredTimer[] | undefined
   /** Set if the function has called `turn.forget`. */
   forgets = false
-  /** Set if the function is a method of a definition. Its `turn.forget` ends in `resetsTo`, and keeps the ids. */
+  /** Set if the function is a method of a definition. Its `turn.forget` sets `resetsTo`, which keeps the ids. */
   method: MethodHooks | undefined
   /** Set if the function receives a message. */
   messageId: string | undefined
-  /** Set with `messageId`. It records an inner call, and returns how many ms ago the message may first have made it. */
+  /**
+   * Set with `messageId`. Records an inner call, and returns how many ms ago a run of this message may first have made
+   * the same call.
+   */
   ageOfCall: ((id: string, isOwnId: boolean) => number) | undefined
-  /** When its function is given up, once that has returned a promise. */
+  /** When the function times out. Set once the function has returned a promise. */
   overdueAt: number | undefined
   /** If set, it is stored in place of the state that the function has left. */
   resetsTo: ShapedState | undefined
@@ -68,11 +74,11 @@ export class Update {
   isApplied = false
   /** The error that the update's function threw, or the error of its timeout. */
   fault: { readonly error: unknown } | undefined
-  /** The size of the encoded state and the named timers that its function got, or of a larger state that it left. */
+  /** The size of the encoded state and named timers before the function ran, or of the new state if that is larger. */
   stateBytes = 0
-  /** Set if its id was known, so that it resolves with the stored response. */
+  /** Set if the entity already knew the update's id, so the update resolves with the stored answer. */
   isReplay = false
-  /** Set while an update that its function has called uses its place in the window of `LoopBudget`. */
+  /** Set while an inner update, called by this update's function, borrows this update's place in `LoopBudget`. */
   hasLentPlace = false
   /** Stops listening to the caller's signal. */
   unlink: (() => void) | undefined
@@ -108,7 +114,7 @@ export class Update {
     return this.#isTurnOpen
   }
 
-  /** Call it before the function. Its turn takes calls until `endTurn`. */
+  /** Call it before the function runs. The function may use its `turn` until `endTurn`. */
   beginTurn(): void {
     this.#isTurnOpen = true
     this.#unlinkOuter?.()
@@ -154,7 +160,10 @@ export class Update {
   }
 }
 
-/** A push onto a short list reserves room for 17 items, and thousands of such lists wait for each commit. */
+/**
+ * Appends without `push` while the list is short: V8 would reserve room for 17 items, and thousands of such lists wait
+ * for each commit.
+ */
 export function appended<T>(list: T[], item: T): T[] {
   if (list.length < 2) return list[0] === undefined ? [item] : [list[0], item]
   list.push(item)
@@ -167,9 +176,7 @@ export function abortedError({ fleet, entity }: EntityNames, message: string): E
 
 const finalRefusals = new WeakSet<object>()
 
-/**
- * Marks a refusal that is safe to retry, but that the library does not retry: it is one at a limit, or a cancellation.
- */
+/** Marks an error that the library must not retry, although a retry is safe: a limit was hit, or the call cancelled. */
 export function finalRefusal(error: Error): Error {
   finalRefusals.add(error)
   return error
@@ -179,7 +186,7 @@ export function isFinalRefusal(error: unknown): boolean {
   return finalRefusals.has(Object(error))
 }
 
-/** The error with which a function is given up. */
+/** The error for a function that has run longer than `timeoutMs`. */
 export function overdueError(
   names: EntityNames,
   { timeoutMs, isDefinition }: DurableSettings,
