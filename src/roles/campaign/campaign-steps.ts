@@ -23,10 +23,10 @@ import { Challenge, type ChallengeOutcome, failedOrThrow } from './challenge.js'
 import { Outage } from './outage.js'
 import { OwnRegistration } from './own-registration.js'
 
-/** Caps a former leader's backoff at this attempt's 160 ms. After a longer pause it would miss its head start. */
+/** A former leader's backoff stops growing at this attempt, at 160 ms. A longer pause would miss its head start. */
 const maxAttemptOfFormerLeader = 3
 
-/** A won term has its first lease committed. `again` asks for a new evaluation, because the log may have changed. */
+/** A `WonTerm` has its first lease committed. `again` asks for a new evaluation, because the log may have changed. */
 export type StepResult = WonTerm | 'again'
 
 /** What the steps ask the loop that runs them. */

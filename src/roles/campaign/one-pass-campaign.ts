@@ -26,7 +26,7 @@ export class OnePassCampaign {
   readonly #context: CampaignContext
   readonly #steps: CampaignSteps
   readonly #callsRoll: boolean
-  /** When the first step began that had to be repeated without a failure, in monotonic ms. */
+  /** When the campaign first had to repeat a step that had not failed: the start of that step, in monotonic ms. */
   #firstRepeatedAt: number | undefined
   /** When the current series of failures began, and when the first series did, in monotonic ms. */
   #failing: { readonly since: number; readonly firstAt: number } | undefined
@@ -153,7 +153,7 @@ export class OnePassCampaign {
     if (isTimeout(failure) || !isRetriableTransport(transportError(failure))) return false
     const { services, policy } = this.#context
     const now = services.runtime.monotonicNow()
-    // Any other failure may come at the end of a long wait, so it counts from the start of its step.
+    // Unless the coordinator is loading or moving, the failure may end a long wait, so count from the step's start.
     const since = isCoordinatorUnready(failure) ? now : this.#steps.stepBeganAt
     if (this.#failing === undefined || !this.#steps.isBackingOff) {
       this.#failing = { since, firstAt: this.#failing?.firstAt ?? since }

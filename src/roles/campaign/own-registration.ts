@@ -51,7 +51,7 @@ export class OwnRegistration {
     if (ownRegistration !== undefined) this.#self = { ...self, ownRegistration }
   }
 
-  /** Writes the registration and reads the log up to it. Its offset serves a challenge as a fresh end offset. */
+  /** Writes the registration and reads the log up to it. A challenge can use its offset as a fresh end offset. */
   async write(): Promise<ChallengeReading> {
     const { services, log, role } = this.#context
     const { memberId, incarnation } = this.self

@@ -7,7 +7,7 @@ import { type Instant, instantOf, longestSince, type Runtime } from '../../base/
 import type { FirstRead } from './first-reads.js'
 import type { EndReached } from './partition-reader.js'
 
-/** After so many overdue reads in a row without an error, the log counts as too large. */
+/** The log counts as too large after this many overdue reads that met no error, with no complete read in between. */
 export const maxSlowReads = 3
 
 interface Attempt {
@@ -71,7 +71,7 @@ export class CatchUp {
   aimAt(end: bigint, beginProgress: (moves: 'all' | 'none') => FirstRead | undefined): void {
     if (this.#attempt === undefined) return
     this.#attempt.end = end
-    // A read that errors slow down is repeated without limit, so its callers must be able to time out.
+    // If errors keep making the read overdue, it is repeated for ever. So stop extending the deadlines of its callers.
     this.#attempt.progress = beginProgress(this.#slowReads < maxSlowReads ? 'all' : 'none')
   }
 

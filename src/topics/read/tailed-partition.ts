@@ -114,15 +114,15 @@ export class TailedPartition implements TopicPartition {
   }
 
   /**
-   * Gives a `TOPIC` error if compaction has cleared the transactional bit of a batch. Call it before `take`. A lag
-   * above `breakMs` counts as a break in the reading.
+   * Gives a `TOPIC` error if compaction has cleared the transactional bit of a batch. Call it before `take`. After a
+   * lag above `breakMs`, the check forgets the earlier batches, because they may have been compacted since.
    */
   checkBits(batches: readonly FetchedBatch[], breakMs: number): ReturnType<ClearedBits['check']> {
     if (!this.catchUp.isRunning && this.freshness.lagMs > breakMs) this.#clearedBits.forgetProducers()
     return this.#clearedBits.check(batches, this.#cluster.deadline(1))
   }
 
-  /** Takes a response without an error to a Fetch from the current position. */
+  /** Handles a successful response to a Fetch from the current position. */
   take(response: PartitionResponse, receivedAt: number): void {
     const { batches, highWatermark } = response
     if (this.freshness.lagMs > this.#options.longestSilenceMs && !this.catchUp.isRunning) {
@@ -182,8 +182,8 @@ export class TailedPartition implements TopicPartition {
     if (aborted?.[0] === undefined) return
     if (batch.isEmptyMarker) {
       const { baseOffset } = aborted[0]
-      // A replica is stale only if it has the records and the empty marker at once. Records from another replica, or
-      // from long ago, may just have been read before their compaction.
+      // Warn only if one replica has just sent both the records and the empty marker. Records from another replica, or
+      // from long ago, may simply have been read before they were compacted.
       const isStale = this.link.hasOneSourceFrom(baseOffset) && !this.catchUp.isOverdue
       if (isStale) this.#options.alert?.(emptyMarkerWarning(this, this.link.leader?.node.id, baseOffset))
       this.reader.missedMarker?.(baseOffset)

@@ -177,7 +177,10 @@ export class Tailer {
     for (const poll of this.#polls.values()) poll.cut()
   }
 
-  /** @throws if the tailer has stopped, or the partition was dropped. With `known`, also if it is tailed anew. */
+  /**
+   * @throws if the tailer has stopped or the partition is not tailed. Also if `known` was dropped, even if the
+   * partition is tailed again.
+   */
   #tailedAt(partition: number, known?: TailedPartition): TailedPartition {
     this.#closed.signal.throwIfAborted()
     const tailed = this.#tailed.get(partition)
@@ -251,7 +254,8 @@ export class Tailer {
       return false
     }
     if (leader === undefined) return false
-    // A new topic may be just as long as the old one, and would then send no batch to prompt the check.
+    // Without a topic id, check the log now. A recreated topic may have the same end offset, and its Fetch responses
+    // would then hold no batch to trigger the check.
     if (this.topicId === undefined && !(await this.#isSameLog(tailed))) return false
     tailed.freshness.trackBreak()
     if (cursor.position === undefined) {
