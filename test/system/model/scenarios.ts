@@ -51,7 +51,7 @@ export const scenarios: readonly Scenario[] = [
     { ticks: 4, startsBy: 3 },
   ),
   scenario(
-    'crashes before anybody led, with slots a lease apart',
+    'crashes before anybody led, with challenges a lease apart',
     { from: 'empty', staggerTicks: 2, ticks: 3, crashes: 2 },
     { ticks: 6, crashes: 3 },
   ),

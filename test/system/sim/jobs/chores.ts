@@ -29,7 +29,7 @@ export class Chores {
     const { process } = this.#life
     if (process.random() < 0.6) await this.#recall('lastNote')
     if (process.random() < 0.2) await this.#recall('table')
-    if (process.random() < 0.6) await this.#track()
+    if (process.random() < 0.6) await this.#writeNote()
     if (process.random() < 0.3) await this.#recall(process.random() < 0.7 ? 'lastNote' : 'table')
     if (process.random() < 0.5) await this.respond(2)
   }
@@ -70,7 +70,7 @@ export class Chores {
     await this.#called('read', loop())
   }
 
-  async #track(): Promise<void> {
+  async #writeNote(): Promise<void> {
     const leadership = this.#leadership
     const { process } = this.#life
     const dice = process.random()
