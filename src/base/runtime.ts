@@ -108,7 +108,7 @@ export const systemRuntime: Runtime = {
   monotonicNow: () => performance.now(),
   wallNow: () => Date.now(),
   setTimer: (delayMs, callback) => setTimer(delayMs, callback, true),
-  nextTurn,
+  nextTurn: nextLoopIteration,
   randomBytes: pooledRandomBytes,
   random: () => Math.random(),
   processName: () => `${hostname()}-${process.pid}-${randomBytes(4).toString('hex')}`,
@@ -224,7 +224,7 @@ export function inMicrotask(callback: () => void): void {
 }
 
 /** Resolves when everything has run that is ready to run. No time has to pass for it. */
-export function nextTurn(): Promise<void> {
+export function nextLoopIteration(): Promise<void> {
   return new Promise((resolve) => {
     soon(resolve)
   })

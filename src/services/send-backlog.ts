@@ -1,6 +1,6 @@
 /** Counts the memory of all calls of `send` of one client that have not settled, and refuses calls above its limit. */
 import { retriableError } from '../base/errors.js'
-import { nextTurn, type Runtime } from '../base/runtime.js'
+import { nextLoopIteration, type Runtime } from '../base/runtime.js'
 
 export class SendBacklog {
   bytes = 0
@@ -25,7 +25,7 @@ export class SendBacklog {
   async refuse(): Promise<never> {
     this.#refusedAt = this.#runtime.monotonicNow()
     const message = `The backlog of send() holds ${this.bytes} bytes, and maxBacklogBytes is ${this.#maxBytes}. Nothing of this call was written; retry it when earlier calls have settled, or raise that option`
-    await nextTurn()
+    await nextLoopIteration()
     throw retriableError(message)
   }
 

@@ -1,5 +1,5 @@
 /** Ends the process after a shutdown that a signal began, also if other handles would keep it alive. */
-import { backgroundRuntime, nextTurn } from '../base/runtime.js'
+import { backgroundRuntime, nextLoopIteration } from '../base/runtime.js'
 import { tolerateEndedWaits } from './ended-waits.js'
 
 export interface SignalledShutdown {
@@ -61,6 +61,6 @@ async function runAndExit(shutdown: SignalledShutdown, endsAt: number): Promise<
 
 async function exit(code: number | undefined): Promise<void> {
   // Node prints a warning of the process only after the current tick.
-  await nextTurn()
+  await nextLoopIteration()
   process.exit(code ?? process.exitCode)
 }

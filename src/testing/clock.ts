@@ -8,7 +8,7 @@
 import * as croner from 'croner'
 import { optionChecker, toleratesAllButNull } from '../base/option-checks.js'
 import { aLooseNumber, aNumber, tolerated } from '../base/option-rules.js'
-import { nextTurn, type Runtime, type Timer } from '../base/runtime.js'
+import { nextLoopIteration, type Runtime, type Timer } from '../base/runtime.js'
 import { provideCroner } from '../jobs/cron.js'
 import { seededRandom } from './seeded-random.js'
 
@@ -83,11 +83,11 @@ export class ManualClock implements Runtime {
   async advance(ms: number): Promise<void> {
     if (!(ms >= 0)) throw new Error(`A clock cannot be advanced by ${ms} ms: give 0 or more`)
     const end = this.#now + ms
-    await nextTurn()
-    while (this.#runNext(end)) await nextTurn()
+    await nextLoopIteration()
+    while (this.#runNext(end)) await nextLoopIteration()
     // A `settle` in progress at the same time may have moved the clock further.
     this.#now = Math.max(this.#now, end)
-    await nextTurn()
+    await nextLoopIteration()
   }
 
   /**
@@ -188,10 +188,10 @@ export class ManualClock implements Runtime {
 
   async #advanceUntil(isDone: () => boolean, withinMs: number, whenNot: string): Promise<void> {
     const end = this.#now + withinMs
-    await nextTurn()
+    await nextLoopIteration()
     while (!isDone()) {
       if (!this.#runNext(end)) throw new Error(whenNot)
-      await nextTurn()
+      await nextLoopIteration()
     }
   }
 

@@ -1,7 +1,7 @@
 /** Waits for a change, with and without a time limit. */
 import { expect, test } from 'vitest'
 import { Notifier } from '../../src/base/notifier.js'
-import { nextTurn, type Runtime, systemRuntime, waitAtMost } from '../../src/base/runtime.js'
+import { nextLoopIteration, type Runtime, systemRuntime, waitAtMost } from '../../src/base/runtime.js'
 
 test('a notification wakes those who wait, in their order, and nobody who waits later', async () => {
   const notifier = new Notifier()
@@ -10,14 +10,14 @@ test('a notification wakes those who wait, in their order, and nobody who waits 
   notifier.notify()
   wait('first')
   wait('second')
-  await nextTurn()
+  await nextLoopIteration()
   expect(woken).toEqual([])
   notifier.notify()
   wait('later')
-  await nextTurn()
+  await nextLoopIteration()
   expect(woken).toEqual(['first', 'second'])
   notifier.notify()
-  await nextTurn()
+  await nextLoopIteration()
   expect(woken).toEqual(['first', 'second', 'later'])
 })
 

@@ -1,7 +1,7 @@
 /** The one lane: one job at a time, urgent ones first, and nobody waits for ever. */
 
 import { describe, expect, test } from 'vitest'
-import { nextTurn } from '../../src/base/runtime.js'
+import { nextLoopIteration } from '../../src/base/runtime.js'
 import type { Job } from '../../src/producer/lane.js'
 import { Lane } from '../../src/producer/lane.js'
 
@@ -26,13 +26,13 @@ describe('a lane', () => {
     const { lane, log, job, end } = begin()
     lane.add(job('a'))
     lane.add(job('b'))
-    await nextTurn()
+    await nextLoopIteration()
     expect(log).toEqual(['a begins'])
     end('a')
-    await nextTurn()
+    await nextLoopIteration()
     expect(log).toEqual(['a begins', 'a ends', 'b begins'])
     end('b')
-    await nextTurn()
+    await nextLoopIteration()
     expect(log.at(-1)).toBe('b ends')
   })
 
@@ -40,16 +40,16 @@ describe('a lane', () => {
     const { lane, log, urgent, job, end } = begin()
     lane.add(job('a'))
     lane.add(job('b'))
-    await nextTurn()
+    await nextLoopIteration()
     urgent.push(job('renewal'))
     lane.wake()
-    await nextTurn()
+    await nextLoopIteration()
     expect(log).toEqual(['a begins'])
     end('a')
-    await nextTurn()
+    await nextLoopIteration()
     expect(log.at(-1)).toBe('renewal begins')
     end('renewal')
-    await nextTurn()
+    await nextLoopIteration()
     expect(log.at(-1)).toBe('b begins')
   })
 
@@ -58,11 +58,11 @@ describe('a lane', () => {
     urgent.push(job('first renewal'), job('second renewal'), job('third renewal'))
     lane.add(job('a'))
     for (const name of ['first renewal', 'a', 'second renewal']) {
-      await nextTurn()
+      await nextLoopIteration()
       expect(log.at(-1)).toBe(`${name} begins`)
       end(name)
     }
-    await nextTurn()
+    await nextLoopIteration()
     // With nobody waiting, urgent ones follow each other.
     expect(log.at(-1)).toBe('third renewal begins')
   })
@@ -71,7 +71,7 @@ describe('a lane', () => {
     const { lane, log, urgent, job } = begin()
     urgent.push(job('renewal'))
     lane.wake()
-    await nextTurn()
+    await nextLoopIteration()
     expect(log).toEqual(['renewal begins'])
   })
 
@@ -82,13 +82,13 @@ describe('a lane', () => {
       refuse: () => undefined,
     })
     const drained = lane.drained().then(() => lane.add(job('late')))
-    await nextTurn()
+    await nextLoopIteration()
     await drained
     expect(log).toEqual(['late begins'])
     end('late')
-    await nextTurn()
+    await nextLoopIteration()
     lane.add(job('later'))
-    await nextTurn()
+    await nextLoopIteration()
     expect(log.at(-1)).toBe('later begins')
   })
 
@@ -99,7 +99,7 @@ describe('a lane', () => {
     lane.add(a)
     lane.add(b)
     expect(lane.last).toBe(b)
-    await nextTurn()
+    await nextLoopIteration()
     expect(lane.last).toBe(b)
   })
 
@@ -114,12 +114,12 @@ describe('a lane', () => {
         drained += 1
       })
     }
-    await nextTurn()
+    await nextLoopIteration()
     end('a')
-    await nextTurn()
+    await nextLoopIteration()
     expect(drained).toBe(0)
     end('b')
-    await nextTurn()
+    await nextLoopIteration()
     expect(drained).toBe(2)
   })
 
@@ -127,7 +127,7 @@ describe('a lane', () => {
     const { lane, log, urgent, job, end } = begin()
     lane.add(job('a'))
     lane.add(job('b'))
-    await nextTurn()
+    await nextLoopIteration()
     urgent.push(job('renewal'))
     lane.stop('lost')
     lane.stop('again')
@@ -135,7 +135,7 @@ describe('a lane', () => {
     lane.wake()
     expect(log).toEqual(['a begins', 'b refused: lost', 'c refused: lost'])
     end('a')
-    await nextTurn()
+    await nextLoopIteration()
     expect(log).toEqual(['a begins', 'b refused: lost', 'c refused: lost', 'a ends'])
     await lane.drained()
   })
@@ -145,15 +145,15 @@ test('an unfinished job runs again after an urgent one and before the others, un
   const { lane, log, urgent, job, end } = begin()
   lane.add({ ...job('long'), isDone: false })
   lane.add(job('next'))
-  await nextTurn()
+  await nextLoopIteration()
   urgent.push(job('renewal'))
   for (const name of ['long', 'renewal']) {
     end(name)
-    await nextTurn()
+    await nextLoopIteration()
   }
   lane.stop('lost')
   end('long')
-  await nextTurn()
+  await nextLoopIteration()
   expect(log.filter((line) => !line.endsWith('ends'))).toEqual([
     'long begins',
     'renewal begins',
@@ -170,9 +170,9 @@ test('a lane that holds a job back is drained by its stop', async () => {
     () => true,
   )
   lane.add(job('held'))
-  await nextTurn()
+  await nextLoopIteration()
   void lane.drained().then(() => log.push('drained'))
   lane.stop('lost')
-  await nextTurn()
+  await nextLoopIteration()
   expect(log).toEqual(['held refused: lost', 'drained'])
 })

@@ -1,7 +1,7 @@
 /** When a process exits after a signal. No real signal is sent. */
 import { EventEmitter } from 'node:events'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { backgroundRuntime, nextTurn } from '../../src/base/runtime.js'
+import { backgroundRuntime, nextLoopIteration } from '../../src/base/runtime.js'
 import * as endedWaits from '../../src/shutdown/ended-waits.js'
 import type * as processExit from '../../src/shutdown/process-exit.js'
 import { clock, pause, useCluster } from '../support/memory.js'
@@ -47,7 +47,7 @@ function listen(takesMs: number, timeoutMs: number, isClean = true): void {
 
 async function exitsAfter(ms: number): Promise<unknown[]> {
   await clock.advance(ms)
-  await nextTurn()
+  await nextLoopIteration()
   return exits
 }
 

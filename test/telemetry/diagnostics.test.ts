@@ -2,7 +2,7 @@
 
 import diagnosticsChannel from 'node:diagnostics_channel'
 import { afterEach, describe, expect, test } from 'vitest'
-import { nextTurn } from '../../src/base/runtime.js'
+import { nextLoopIteration } from '../../src/base/runtime.js'
 import type { DiagnosticMessages, Logger } from '../../src/telemetry/diagnostics.js'
 import { diagnosticChannelName, diagnosticsTo } from '../../src/telemetry/diagnostics.js'
 
@@ -91,7 +91,7 @@ describe('diagnostics', () => {
       const asynchronous = { debug: broken, info: broken, warn: broken, error: broken } as Logger
       diagnosticsTo(asynchronous).emit('resigned', resigned)
       diagnosticsTo(asynchronous).warn({}, 'x')
-      await nextTurn()
+      await nextLoopIteration()
       expect(unhandled).toEqual([])
     } finally {
       process.removeListener('unhandledRejection', note)
@@ -113,7 +113,7 @@ describe('diagnostics', () => {
       subscribe((message) => seen.push(message))
       const log = logger()
       diagnosticsTo(log).emit('resigned', resigned)
-      await nextTurn()
+      await nextLoopIteration()
       expect(seen).toEqual([resigned])
       expect(log.lines).toHaveLength(1)
       expect(uncaught).toEqual([fault])

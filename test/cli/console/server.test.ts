@@ -6,7 +6,7 @@ import { request } from 'node:http'
 import { connect } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { Runtime } from '../../../src/base/runtime.js'
-import { nextTurn, sleep } from '../../../src/base/runtime.js'
+import { nextLoopIteration, sleep } from '../../../src/base/runtime.js'
 import { mayCall } from '../../../src/cli/console/host-check.js'
 import { startConsole } from '../../../src/cli/console/server.js'
 import { ManualClock } from '../../../src/testing/clock.js'
@@ -256,7 +256,7 @@ describe('the console responds', () => {
     const { url, client } = await start({ runtime })
     const probe = async (): Promise<unknown> => {
       const { cluster } = await json(url, '/healthz')
-      await nextTurn()
+      await nextLoopIteration()
       return cluster
     }
     expect(await probe()).toMatchObject({ state: 'starting' })
@@ -297,7 +297,7 @@ describe('the console responds', () => {
       throw away
     }
     const told = json(url, '/api/roles/orders')
-    while (client.read === 0) await nextTurn()
+    while (client.read === 0) await nextLoopIteration()
     await runtime.advance(10_000)
     expect(await told).toMatchObject({
       role: 'orders',
@@ -317,7 +317,7 @@ describe('the console responds', () => {
       return [pastTerm({ holder: 'node-z' })]
     }
     const early = json(url, '/api/roles/orders')
-    while (client.read === 0) await nextTurn()
+    while (client.read === 0) await nextLoopIteration()
     await runtime.advance(10_000)
     expect(await early).toMatchObject({ history: { problem: expect.stringContaining('try again') } })
     await runtime.advance(25_000)
@@ -355,7 +355,7 @@ describe('the console responds', () => {
       return []
     }
     const first = ['a', 'b', 'a'].map((role) => json(url, `/api/roles/${role}`))
-    while (client.read < 2) await nextTurn()
+    while (client.read < 2) await nextLoopIteration()
     expect(await json(url, '/api/roles/c')).toMatchObject({
       history: { problem: expect.stringContaining('try again') },
     })
@@ -471,7 +471,7 @@ describe('a stream', () => {
   test('tells everything at first, then what changes', async () => {
     const { url, client } = await start()
     for (let index = 0; index < 600; index++) client.set(`role-${index}`)
-    await nextTurn()
+    await nextLoopIteration()
     const events = await Events.open(url)
     await events.named('begin')
     const roles = new Set<unknown>()
@@ -542,7 +542,7 @@ describe('a stream', () => {
     }
     const events = await Events.open(url)
     expect((await events.named('cluster')).data).toMatchObject({ state: 'starting' })
-    while (client.listed < 2) await nextTurn()
+    while (client.listed < 2) await nextLoopIteration()
     await runtime.advance(4_100)
     expect((await events.named('cluster')).data).toMatchObject({ state: 'away' })
   })
@@ -591,14 +591,14 @@ describe('the console ends', () => {
     stop.abort()
     await end
     await events.ended
-    await nextTurn()
+    await nextLoopIteration()
     expect([client.watches, runtime.pendingTimers]).toEqual([0, 0])
     await expect(ask(url, '/')).rejects.toThrow(/ECONNREFUSED|socket hang up/)
   })
 
   test('when its client is closed', async () => {
     const { client, closed: end } = await start()
-    await nextTurn()
+    await nextLoopIteration()
     client.break(closed)
     await end
   })
@@ -606,9 +606,9 @@ describe('the console ends', () => {
   test('not with a watch that fails: it says so and watches again', async () => {
     const runtime = new ManualClock()
     const { url, client } = await start({ runtime })
-    await nextTurn()
+    await nextLoopIteration()
     client.break(new Error('the topic was made again'))
-    await nextTurn()
+    await nextLoopIteration()
     expect(await json(url, '/api/roles')).toMatchObject({
       cluster: { state: 'away', problem: 'the topic was made again' },
     })

@@ -1,11 +1,11 @@
 /** Prints how many bytes of buffers 1,000 roles keep after each has written. Needs `node --expose-gc` and a broker's address. */
-import { nextTurn } from '../../../src/base/runtime.js'
+import { nextLoopIteration } from '../../../src/base/runtime.js'
 import { CoordinationClient } from '../../../src/index.js'
 
 async function bufferBytes(): Promise<number> {
   // Freed buffers take a tick to go.
   for (let round = 0; round < 3; round++) {
-    await nextTurn()
+    await nextLoopIteration()
     globalThis.gc?.()
   }
   return process.memoryUsage().arrayBuffers

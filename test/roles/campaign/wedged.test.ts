@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest'
 import { isCoordinationError } from '../../../src/base/errors.js'
-import { nextTurn } from '../../../src/base/runtime.js'
+import { nextLoopIteration } from '../../../src/base/runtime.js'
 import { parseRole } from '../../../src/format/names.js'
 import { transactionKey } from '../../../src/kafka/requests/coordinator.js'
 import type { FetchedBatch, ProducedBatch } from '../../../src/kafka/requests/record-types.js'
@@ -107,7 +107,7 @@ async function campaignOf(state: { current: string }) {
   const settings = settingsOf({ kafka: {}, runtime, partitions: 1 })
   const services = openServices(settings, connection, diagnosticsTo(logger))
   const opening = services.log({ expiresAt: runtime.monotonicNow() + 10_000 })
-  await nextTurn()
+  await nextLoopIteration()
   const abort = new AbortController()
   const health = { failed: () => undefined, succeeded: () => undefined, waits: () => undefined }
   const context = { services, log: await opening, role, policy: settings.policy, signal: abort.signal, health }

@@ -1,7 +1,7 @@
 /** A watch at each of its waits, on the cluster in memory: what it tells, how it ends, what it leaves behind. */
 
 import { afterEach, describe, expect, test } from 'vitest'
-import { nextTurn } from '../../../src/base/runtime.js'
+import { nextLoopIteration } from '../../../src/base/runtime.js'
 import type { LeadershipStatus } from '../../../src/election/status.js'
 import { encodeKey } from '../../../src/format/key.js'
 import { encodeLease } from '../../../src/format/lease.js'
@@ -163,7 +163,7 @@ describe('a watch', () => {
     await next(given, watch)
     refuse(given, 'DescribeTransactions', 53)
     await forge(given)
-    await nextTurn()
+    await nextLoopIteration()
     await expect(watch.next()).rejects.toMatchObject({ code: 'UNAUTHORIZED' })
 
     const other = world()
@@ -211,11 +211,11 @@ describe('a watch', () => {
     expect((await next(given, watch)).state).toBe('held')
     silenceLooks(given)
     await forge(given)
-    await nextTurn()
+    await nextLoopIteration()
     const told = watched(watch.next())
     const resigned = watched(leadership.resign())
     await given.runtime.advanceUntil(() => resigned.now().state !== 'pending', 5_000)
-    await nextTurn()
+    await nextLoopIteration()
     expect(told.now().value?.value?.state).toBe('vacant')
     await watch.return()
   })

@@ -2,7 +2,7 @@
 import { subscribe } from 'node:diagnostics_channel'
 import { type EventEmitter, getEventListeners } from 'node:events'
 import type { Socket } from 'node:net'
-import { nextTurn } from '../../../src/base/runtime.js'
+import { nextLoopIteration } from '../../../src/base/runtime.js'
 
 export interface Holding {
   readonly sockets: number
@@ -53,7 +53,7 @@ export class ProcessGauge {
   async holding(): Promise<Holding> {
     // Closed sockets and freed buffers each take a tick to go.
     for (let turn = 0; turn < 3; turn++) {
-      await nextTurn()
+      await nextLoopIteration()
       globalThis.gc?.()
     }
     const { heapUsed, arrayBuffers } = process.memoryUsage()

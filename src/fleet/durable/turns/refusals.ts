@@ -1,6 +1,6 @@
 /** Creates the errors with which a turn queue rejects an update whose function has not begun. */
 import { coordinationError, overloadError } from '../../../base/errors.js'
-import { nextTurn } from '../../../base/runtime.js'
+import { nextLoopIteration } from '../../../base/runtime.js'
 import type { DurableSettings } from '../options.js'
 import { aTurnOf, type EntityNames, named } from './encoding.js'
 import type { Call } from './queued-call.js'
@@ -30,6 +30,6 @@ export function behindTimeoutsError(settings: DurableSettings, names: EntityName
 
 /** Rejects in a later tick, so that a caller who retries at once does not block the event loop. */
 export async function rejectedAfterYield(error: Error): Promise<never> {
-  await nextTurn()
+  await nextLoopIteration()
   throw error
 }

@@ -4,7 +4,7 @@
  * Arguments: the task, the file, and for `mutations` the seed and their number. Standard error names each decoder before it is fed.
  */
 import { Session } from 'node:inspector/promises'
-import { nextTurn } from '../../../../src/base/runtime.js'
+import { nextLoopIteration } from '../../../../src/base/runtime.js'
 import type { Decoder, Tally } from '../fuzz.js'
 import { attempt, fuzz, usedBytes } from '../fuzz.js'
 
@@ -31,7 +31,7 @@ async function* decoders(): AsyncGenerator<Decoder> {
 }
 
 async function liveBytes(): Promise<number> {
-  await nextTurn()
+  await nextLoopIteration()
   // V8 keeps the text of the last match.
   'x'.match(/x/)
   // The second collection waits for the buffers that the first one has freed.
