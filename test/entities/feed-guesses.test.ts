@@ -166,3 +166,14 @@ test('a total outage with a deploy in it makes no dead letter', { timeout: 60_00
   await fed(51)
   expect([values(), values('out')]).toEqual([numbers(51), []])
 })
+
+test('a new owner finds a probe record just before the failing record, far from both ends of the partition', async () => {
+  write(0, numbers(100))
+  const old = await feeding(() => undefined)
+  await fed(100)
+  await clock.settle(old.client.close())
+  write(0, numbers(30, 100))
+  await feeding((value) => (value === '99' ? undefined : new Error('Status 404')), 'b')
+  await fed(130)
+  expect(values('out')).toEqual(numbers(30, 100))
+})

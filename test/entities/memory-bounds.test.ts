@@ -411,6 +411,14 @@ test('loads do not pile up in a member that completes them slowly', async () => 
   expect(loads.most).toBeLessThanOrEqual(fitting)
 })
 
+test('reads that find no room for their loads wait, and all are served', async () => {
+  const { local } = await fleetWith(100)
+  const loads = watchLoads(() => pause(400))
+  const lengths = await clock.settle(Promise.all(range(100).map((at) => local.get(`e${at}`).length(''))))
+  expect(new Set(lengths)).toEqual(new Set([size]))
+  expect(loads.most).toBeLessThanOrEqual(fitting)
+})
+
 test('loads that hang do not hold up the others for long', async () => {
   const { local } = await fleetWith(100)
   const gate = deferred<void>()

@@ -16,6 +16,7 @@ import {
   ending,
   leaseMs,
   loseNextResponse,
+  network,
   processOf,
   requests,
   script,
@@ -118,6 +119,28 @@ test('a member that cannot reach its address says so within a lease, and stays h
   expect([member.warnings, fleet.health()]).toMatchObject([[notice], { isHealthy: true, notices: [notice] }])
 })
 
+test('a method can call an entity of which it has only the type', async () => {
+  const member = processOf('a')
+  const accounts = await served(member)
+  await served(processOf('b'), {}, defineAccount({ name: 'cards' }))
+  const cards = connect<typeof Account>({ client: member.client, name: 'cards' })
+  expect(await clock.settle(accounts.get('carol').run(script(() => cards.get('visa').deposit(2))))).toBe(2)
+})
+
+test('a second definition of a client is refused another address, at which nobody would listen', async () => {
+  const [member, secret] = [processOf('a'), 'a-secret-of-this-test']
+  await served(member, { address: 'http://a.invalid:1', secret })
+  const serving = defineAccount({ name: 'cards' }).serve({
+    client: member.client,
+    address: 'http://a.invalid:2',
+    secret,
+  })
+  expect(await failure(serving)).toMatchObject({
+    code: 'CONFIG',
+    message: expect.stringContaining('http://a.invalid:1, because the definitions of a client share one listener'),
+  })
+})
+
 test('an entity whose state cannot be decoded can be forgotten', async () => {
   const codec = {
     encode: (state: Wallet) => (state.balance === 13 ? 'broken' : JSON.stringify(state)),
@@ -136,4 +159,16 @@ test('an attempt that is cut is logged', async () => {
   loseNextResponse()
   await acquainted(caller)
   expect(caller.warnings).toEqual([expect.stringContaining('broke off: socket hang up')])
+})
+
+test('a request that vanishes on its way is repeated, and the warning names a proxy and the network', async () => {
+  await served()
+  const caller = processOf('caller')
+  const [accounts, { carry }] = [await acquainted(caller), network]
+  network.carry = () => {
+    network.carry = carry
+    return new Promise(() => {})
+  }
+  expect(await clock.settle(accounts.get('carol').deposit(1))).toBe(1)
+  expect(caller.warnings).toEqual([expect.stringMatching(/'a' was lost or held back.*proxy.*network/)])
 })

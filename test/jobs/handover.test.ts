@@ -170,6 +170,19 @@ describe('a job that keeps failing', () => {
     expect([runs.length, terms.size]).toEqual([3, 1])
   })
 
+  test('has its failures counted across the terms of one process', async () => {
+    const terms = new Set<bigint>()
+    const broken = await replica('a', '*/2 * * * *', ({ term }) => terms.add(term) && fail(), { leaseMs: 10 * second })
+    await clock.advance(20 * second)
+    broken.link.cut()
+    await clock.advance(20 * second)
+    broken.link.heal()
+    await clock.advance(minute)
+    await replica('b', '*/2 * * * *', succeed)
+    await until(() => runs.length === 3, 5 * minute)
+    expect([runs.map(({ by }) => by).join(''), terms.size]).toEqual(['aab', 2])
+  })
+
   test.each(['run', 'skip'] as const)(
     "loses no due time with missed '%s' if a standby joins just before it",
     async (missed) => {

@@ -142,3 +142,18 @@ test.each<(state: ReturnType<typeof fresh>) => unknown>([
   await clock.settle(acme.update((state) => void change(state as ReturnType<typeof fresh>)))
   expect((await stored()).size).toBe(1)
 })
+
+test('with a codec, a state that contains itself can be read and changed', async () => {
+  const linked = (balance: number): Wallet => {
+    const state = { balance, cards: [] as object[] }
+    state.cards.push({ wallet: state })
+    return state
+  }
+  const codec: StateCodec<Wallet> = {
+    encode: ({ balance }) => String(balance),
+    decode: (bytes) => linked(Number(bytes)),
+  }
+  const acme = await wallet(await joined('a', { codec }))
+  expect(await outcomes([acme.update(debit(1)), acme.update(read)])).toEqual([99, 99])
+  expect((await stored()).get('acme')).toBe('99')
+})
