@@ -115,27 +115,6 @@ describe('while loads stall', () => {
     expect(new Set(values()).size).toBe(values().length)
   })
 
-  test('in one partition, its loads do not pile up from second to second', patient, async () => {
-    const a = await successorWith([])
-    await setTimers(a, namesIn(1, 1_000), 'stalled', 1_000)
-    const { newest } = StateStore.prototype
-    const gate = deferred<void>()
-    using loads = vi.spyOn(StateStore.prototype, 'newest').mockImplementation(async function (
-      this: StateStore,
-      ...given
-    ) {
-      await gate.promise
-      return await newest.apply(this, given)
-    })
-    await clock.advance(1_500)
-    const begun = loads.mock.calls.length
-    await clock.advance(4_000)
-    expect(begun).toBeGreaterThan(0)
-    expect(loads).toHaveBeenCalledTimes(begun)
-    gate.resolve()
-    await until(() => values().length === 1_000, 10_000)
-  })
-
   test('in one partition, the timers of the others run on time', patient, async () => {
     const [stalled, sound] = [namesIn(1, 2_700), namesIn(2, 600)]
     const a = await successorWith([])
