@@ -50,10 +50,10 @@ export class Descendants {
 
   /** Finds the command's processes among these, and returns their pids. It does not decide yet whom a stop spares. */
   track(pids: readonly number[]): readonly number[] {
-    const table = processTable(this.#state.commandVariables, pids)
-    const family = trace(this.#state.family, table)
-    this.#update({ family, reached: updateFamily(family, table).relatives.map(({ pid }) => pid) })
-    return (family.seen ?? []).map(pidOf)
+    const { commandVariables, family } = this.#state
+    const { relatives, spared: _, ...lineage } = updateFamily(family, processTable(commandVariables, pids))
+    this.#update({ family: { ...family, ...lineage }, reached: relatives.map(({ pid }) => pid) })
+    return (lineage.seen ?? []).map(pidOf)
   }
 
   /** Makes `family` the one that later looks and the stop begin with. */

@@ -104,8 +104,8 @@ export function afterGroupSignal(family: Family, table: ProcessTable, signal: No
  * told from a worker. `hadHangup`: the whole group has had SIGHUP, which a process under `nohup` means to survive.
  */
 export function afterDeath(family: Family, table: ProcessTable, signal: NodeJS.Signals, hadHangup: boolean): Family {
-  const seen = new Set(trace(family, table).seen)
-  const spared = table.rows.filter(({ id, ignoresHup }) => hadHangup && ignoresHup && seen.has(id)).map(({ id }) => id)
+  const hungUp = new Set(hadHangup ? trace(family, table).seen : [])
+  const spared = table.rows.filter(({ id, ignoresHup }) => ignoresHup && hungUp.has(id)).map(({ id }) => id)
   // A command such as `timeout` passes these on to its own process group, and then dies of them.
   const mayBePassedOn = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM'].includes(signal)
   const mayHaveHadIt = ({ group }: Relative): boolean => (group === family.group ? hadHangup : mayBePassedOn)
