@@ -31,8 +31,8 @@ export interface StrangerJudgement {
 const standMs = 1000
 
 /**
- * What to do about `lookup`, asked in the tick of its response. The caller must have read the log to its end since the
- * previous lookup. Otherwise the stranger's lease could be in the log, unread.
+ * Decides whether to bump the epoch or to wait. Call it in the tick of the response to `lookup`, and only after reading
+ * the log to its end since the previous lookup. Otherwise the stranger's lease could be in the log, unread.
  *
  * `bump` when the same producer id and epoch were in two earlier lookups at least 1 s apart, the log was read to its
  * end after each, neither partition nor coordinator gave an error since, and they are unchanged; or one lease length

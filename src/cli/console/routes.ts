@@ -1,8 +1,8 @@
 /**
  * Serves the HTTP requests of the console: the page's files, roles and fleets as JSON, the event stream, and health.
  *
- * It takes GET and HEAD alone. Every response has headers that keep the name of a role from running as a script, and
- * other sites from framing or caching the page.
+ * The routes accept only GET and HEAD. Every response has headers that keep the name of a role from running as a
+ * script, and other sites from framing or caching the page.
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http'

@@ -34,7 +34,7 @@ export interface ProcessTable {
   hasVariables(pid: number): boolean
 }
 
-/** What is known of the command's processes. After a deploy, another release may have written it or may read it. */
+/** The command's processes, as far as `run` knows them. Most fields are optional, because 1.1.0's orders lack them. */
 export interface Lineage {
   /** The POSIX session and the process group of `run`. */
   readonly session: number

@@ -1,5 +1,5 @@
 /**
- * What `run` tells its watchdog, as JSON.
+ * Encodes and decodes the orders that `run` sends to its watchdog, as JSON.
  *
  * A deploy can replace the package while `run` runs. The watchdog of another release then reads these orders, so their
  * fields keep the names of 1.1.0.

@@ -28,7 +28,7 @@ export interface RemoteAttempt {
   silent(): void
 }
 
-/** What an exchange needs of the link to its member. */
+/** The part of the link to a member that an exchange uses. */
 export interface ExchangeTarget {
   readonly fleet: string
   readonly network: Network

@@ -61,7 +61,7 @@ function replacedBy(
   )
 }
 
-/** Nobody knows which old member stops next. Rotating among them leaves equally little to read, whichever it is. */
+/** Interleaves the lists. Any old member may stop next, so each of them should leave equally little to read. */
 function someOfEach(lists: readonly (readonly number[])[]): readonly number[] {
   const longest = Math.max(0, ...lists.map(({ length }) => length))
   const rounds = Array.from({ length: longest }, (_, round) => lists.flatMap((list) => list[round] ?? []))

@@ -18,7 +18,7 @@ export interface Call {
   outer: Call | undefined
 }
 
-/** What the calls of other entities see of a turn queue. */
+/** The part of a turn queue that the calls of other entities use. */
 export interface CallQueue {
   readonly storage: EntityStorage
   readonly waiting: readonly Call[]
