@@ -57,7 +57,7 @@ export class CampaignReport {
     const fields = { role, member: services.settings.memberId, holder, waitMs }
     services.diagnostics.alert(
       fields,
-      `'${holder}' has left role '${role}' without resigning, and the standbys wait ${waitMs} ms for its lease to expire. An exit notice does not end a lease within one lease of a takeover from a crash, so that one bad input cannot crash every replica at once; see docs/guides/fail-over.md#hand-over-at-a-crash`,
+      `'${holder}' has left role '${role}' without resigning, and the standbys wait ${waitMs} ms for its lease to expire. An exit notice does not end a lease within one lease of a takeover from a crash, so that one bad input cannot crash every replica at once; see docs/guides/production.md#hand-over-at-a-crash`,
     )
   }
 }
