@@ -55,6 +55,7 @@ declare module '*/account.mjs' {
 }
 declare module '*/loops.mjs'
 declare module 'next'
+declare module '@aws-sdk/credential-providers'
 declare module 'aws-msk-iam-sasl-signer-js'
 `
 
