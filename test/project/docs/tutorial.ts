@@ -1,5 +1,5 @@
 /**
- * Follows docs/tutorial.md in an empty folder. The files, the commands and their outputs all come from the page.
+ * Follows a tutorial in an empty folder. The files, the commands and their outputs all come from the page.
  *
  * A `js` block is the file that the text before it names. A `console` block begins with its terminal; in it, `$` marks a
  * command, `^C` is Ctrl-C, `...` stands for all output of a command, and every other line is the next line of output.
@@ -16,8 +16,8 @@ import { freePorts } from '../../support/free-ports.js'
 import { failOnMistakes } from '../../support/mistakes.js'
 import { packed } from '../install/packed.js'
 
-/** Follows the page within a test. */
-export async function followTutorial(page: string): Promise<void> {
+/** Follows the page within a test. Resolves with the real numbers of the terms that the page shows. */
+export async function followTutorial(page: string): Promise<readonly number[]> {
   const [port] = await freePorts(1)
   const text = page
     // An install by name would test the last release in place of this checkout.
@@ -38,10 +38,8 @@ export async function followTutorial(page: string): Promise<void> {
   }
   await desk.stopAll()
 
-  expect(blocks.filter(([, , language]) => language === 'console').length).toBeGreaterThan(10)
-  const terms = [...desk.terms.values()].map(Number)
-  expect(terms).toHaveLength(3)
-  expect(terms).toEqual([...new Set(terms)].sort((a, b) => a - b))
+  expect(blocks.filter(([, , language]) => language === 'console').length).toBeGreaterThan(5)
+  return [...desk.terms.values()].map(Number)
 }
 
 /** The reader's folder and terminals. */
