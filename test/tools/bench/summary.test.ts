@@ -83,17 +83,24 @@ test.each(Object.values(headlines).flat())('the benchmark still measures each ro
   expect(measure?.better).toBe(headline.better)
 })
 
-test('the README has the figures of a win and of a loss, and no others', () => {
-  const figures = figuresOf(textOf(pathOfPage('comparisons')))
-  const [win, loss] = ['write-512-200b', 'write-one'].map((name) => {
-    const headline = headlines.comparisons?.find(({ measure }) => measure === name)
-    if (headline === undefined) throw new Error(`The page of performance has no row for ${name}`)
-    const { ours, others } = standingOf(headline, figures)
-    const rival = others.find(({ label }) => label === 'PostgreSQL')
-    return { place: rival?.place, medians: [ours.median, rival?.value ?? Number.NaN].map(readable) }
-  })
-  expect([win?.place, loss?.place]).toEqual(['ahead of', 'behind'])
-  expect(sectionOf('README.md', '## Speed').match(/\d+(?:[,.]\d+)*/g)).toEqual(
-    ['512', win?.medians, loss?.medians].flat(),
-  )
+test("the README has the medians of an election and of Kafka's clients, and no other figures", () => {
+  const medians = (page: string, measure: string, rivals: readonly string[]): readonly string[] => {
+    const headline: Headline = { measure, title: '', better: 'lower', rivals: rivals.map((rival) => [rival]) }
+    const { ours, others } = standingOf(headline, figuresOf(textOf(pathOfPage(page))))
+    return [ours.median, ...others.map(({ value }) => value)].map(readable)
+  }
+  const stores = ['etcd', 'ZooKeeper', 'PostgreSQL']
+  const table = [
+    medians('roles', 'hand-over', stores),
+    medians('crashes', 'crash', stores),
+    medians('comparisons', 'kill', stores),
+    medians('comparisons', 'write-one', stores),
+  ]
+  const throughput = medians('comparisons', 'write-512-200b', ['stock kafkajs', 'Java client'])
+  expect(sectionOf('README.md', '## Speed').match(/\d+(?:[,.]\d+)*/g)).toEqual([
+    ...table.flat(),
+    '6',
+    '512',
+    ...throughput,
+  ])
 })
