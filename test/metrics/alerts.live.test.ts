@@ -1,5 +1,4 @@
 /** The shipped alerts, in a real Prometheus that scrapes real processes on real Kafka. All cases run side by side. */
-import { readFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
 import { describeUnless } from '../support/describe-unless.js'
@@ -7,9 +6,9 @@ import { eventually } from '../support/eventually.js'
 import { freePorts } from '../support/free-ports.js'
 import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { Program } from '../support/program.js'
-import { projectPath } from '../support/project-root.js'
 import { missingPrometheus, Prometheus } from './prometheus.js'
 import type { Behaviour } from './replica.js'
+import { requiring, rulesOf } from './rules.js'
 
 interface Case {
   readonly does: Behaviour
@@ -42,14 +41,6 @@ const cases = {
   migration: { does: 'returns', replicas: 2 },
 } satisfies Record<string, Case>
 const named: readonly (readonly [string, Case])[] = Object.entries(cases)
-
-const rulesOf = (name: string): string => readFileSync(projectPath(`examples/monitoring/${name}`), 'utf8')
-
-/** The example's first rule for each of the roles, as a user would copy it. */
-function requiring(roles: readonly string[]): string {
-  const [head = '', rule = ''] = rulesOf('required-roles.yml').split(/^(?= +- alert)/m)
-  return head + roles.map((role) => rule.replaceAll('copier', role)).join('')
-}
 
 const freePort = async (): Promise<number> => Number(await freePorts(1))
 

@@ -124,16 +124,70 @@ describe('a leader', () => {
   })
 })
 
-test('a leader that polls keeps its term, and gives it up when a request hangs', async () => {
-  cluster.createTopic('prices')
+test("the production guide's leader keeps its term, and gives it up when a step hangs", async () => {
   const signals: AbortSignal[] = []
-  const fetch = (_: string, { signal }: { signal: AbortSignal }) =>
-    signals.push(signal) === 100 ? new Promise(() => {}) : { text: () => '7' }
-  const running = example('roles.md', 'Give up the role when the work hangs', { fetch, delay: pause })
+  const step = (signal: AbortSignal) => (signals.push(signal) === 100 ? new Promise(() => {}) : undefined)
+  const leaderOf = (code: string) =>
+    code.slice(code.indexOf('async function')).replace(/\/\/ Do one step.*/, 'await step(signal)')
+  const running = example('production.md', 'The program', { step, stop: vi.fn() }, leaderOf)
   await until(() => signals.length === 101, 170_000)
   expect(new Set(signals.slice(0, 100)).size).toBe(1)
   expect(signals[0]?.reason).toMatchObject({ name: 'TimeoutError' })
   await stop(running)
+})
+
+describe('a preferred zone', () => {
+  const [preferred, other] = ['eu-west-1a', 'eu-west-1b']
+  let leaders: string[]
+  beforeEach(() => {
+    leaders = []
+  })
+
+  /** Returns a function that cuts the replica off for good, as a crash does. */
+  function start(memberId: string, ZONE: string): () => void {
+    const link = cluster.link()
+    const { client } = watchedClient({ memberId, kafka: link })
+    const control = async (leadership: Leadership): Promise<void> => {
+      leaders.push(memberId)
+      for (; ; await sleep(clock, 1_000, leadership.signal)) leadership.progress()
+    }
+    const setTimeout = (act: () => void, ms: number) => ({ unref: () => clock.setTimer(ms, act) })
+    const clearTimeout = (timer?: { cancel(): void }) => timer?.cancel()
+    const given = { control, once, setTimeout, clearTimeout, process: { env: { ZONE } } }
+    run(recipeOf('fail-over.md', '## Prefer a zone'), client, given).catch((error) =>
+      expect(error).toMatchObject({ code: 'CLOSED' }),
+    )
+    return () => link.cut()
+  }
+
+  test('gets the role back after the hold-down, and loses it only when its last replica has died', async () => {
+    start('backup', other)
+    await clock.advance(5_000)
+    const first = start('first', preferred)
+    await clock.advance(55_000)
+    expect(leaders).toEqual(['backup'])
+    await clock.advance(10_000)
+    const second = start('second', preferred)
+    start('late backup', other)
+    await clock.advance(5_000)
+    first()
+    await clock.advance(120_000)
+    expect(leaders).toEqual(['backup', 'first', 'second'])
+    second()
+    await clock.advance(45_000)
+    expect(leaders.slice(3)).toEqual([expect.stringContaining('backup')])
+  })
+
+  test('does not get the role while its replicas die at their start', async () => {
+    start('backup', other)
+    await clock.advance(5_000)
+    for (let count = 0; count < 8; count++) {
+      const crash = start(`replica ${count}`, preferred)
+      await clock.advance(20_000)
+      crash()
+    }
+    expect(leaders).toEqual(['backup'])
+  })
 })
 
 describe('a job', () => {
