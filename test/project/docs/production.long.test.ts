@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises'
 import { AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } from 'kafkajs'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import type { KafkaCluster } from '../../../tools/brokers/cluster.js'
 import { mandate } from '../../cli/mandate.js'
 import { missingPrometheus, Prometheus } from '../../metrics/prometheus.js'
@@ -16,8 +16,10 @@ import { freePorts } from '../../support/free-ports.js'
 import { describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { makeTopics } from '../../support/topics.js'
-import { tableOf } from './pages.js'
+import { tableOf, textOf } from './pages.js'
 import { type Replica, Service, type Step } from './production-service.js'
+
+const page = 'docs/guides/production.md'
 
 interface Scene {
   readonly cluster: KafkaCluster
@@ -40,9 +42,9 @@ interface Failure {
 
 /** More than a lease, so that a crash is not the second of two. Prometheus also sees each term. */
 const restMs = 35_000
-/** The longest wait of a rule for roles, and two scrapes. */
-const alertsMs = 150_000
-const upRule = JSON.stringify({ groups: [{ name: 'own', rules: [{ alert: 'up', expr: 'up == 0', for: '2m' }] }] })
+/** The guide's longest time until an alert fires. */
+const alertsMs = 180_000
+const [, ownRules = ''] = /^```yaml\n([^`]*)/m.exec(textOf(page)) ?? []
 
 type Way = string | { readonly signal: NodeJS.Signals }
 
@@ -154,7 +156,7 @@ const outage: Readonly<Record<string, Failure>> = {
 }
 
 function rowOf(key: string): { readonly successor: string; readonly alerts: readonly string[] } {
-  const rows = tableOf('docs/guides/production.md', '## When a leader fails').filter(([what]) => what?.includes(key))
+  const rows = tableOf(page, '## When a leader fails').filter(([what]) => what?.includes(key))
   expect(rows, key).toHaveLength(1)
   const [, successor = '', , alerts = ''] = rows[0] ?? []
   return { successor, alerts: [...alerts.matchAll(/`(\w+)`/g)].map(([, name = '']) => name) }
@@ -174,16 +176,10 @@ async function measure(cluster: KafkaCluster, prometheus: Prometheus, service: S
   const { successor, alerts } = rowOf(key)
   const { cause, rounds = 5 } = failure
   const [faults, takeovers]: [number[], number[]] = [[], []]
-  const untilAlerts = async (): Promise<void> => {
+  const checkAlerts = async (): Promise<void> => {
     await delay(alertsMs)
-    const fired = async () => [...(await firedFor(prometheus, service)).keys()]
-    const expected = alerts.length === 0 ? [] : expect.arrayContaining([...alerts])
-    await expect
-      .soft(
-        vi.waitFor(async () => expect(await fired()).toEqual(expected), { timeout: 60_000, interval: 5_000 }),
-        key,
-      )
-      .resolves.toBeUndefined()
+    const fired = [...(await firedFor(prometheus, service)).keys()]
+    expect.soft(fired, key).toEqual(alerts.length === 0 ? [] : expect.arrayContaining([...alerts]))
   }
 
   for (let round = 0; round < rounds; round++) {
@@ -194,7 +190,7 @@ async function measure(cluster: KafkaCluster, prometheus: Prometheus, service: S
     const last = service.steps.findLast((step) => step.at <= at) as Step
     const isLast = round === rounds - 1
     if (successor.startsWith('nobody')) {
-      await (isLast ? untilAlerts() : delay(restMs))
+      await (isLast ? checkAlerts() : delay(restMs))
       expect(
         service.steps.filter(({ term }) => term > last.term),
         key,
@@ -206,7 +202,7 @@ async function measure(cluster: KafkaCluster, prometheus: Prometheus, service: S
       const next = await service.workAfter(last.term)
       expect.soft(next.replica === last.replica ? 'the leader' : 'a standby', key).toBe(successor)
       takeovers.push(next.at - at)
-      if (isLast) await untilAlerts()
+      if (isLast) await checkAlerts()
       await mend?.()
     }
   }
@@ -231,7 +227,7 @@ async function withServices(
       services.push(await Service.start(cluster.bootstrap, one))
       await services.at(-1)?.settled()
     }
-    const rules = [rulesOf('alerts.yml'), requiring(services.map(({ role }) => role)), upRule]
+    const rules = [rulesOf('alerts.yml'), requiring(services.map(({ role }) => role)), ownRules]
     await using prometheus = new Prometheus(Number(await freePorts(1)), rules)
     for (const { port } of services.flatMap(({ replicas }) => replicas)) prometheus.addTarget(port)
     await eventually(async () => (await prometheus.query('mandate_held')).length === 2 * services.length)
@@ -274,7 +270,7 @@ async function measureBrokerCrashes(cluster: KafkaCluster, service: Service, pro
   tell(
     `${brokerCrash}: steps up to ${pauses.map(seconds).join(', ')} s apart; ${terms} terms; alerts: ${fired.join(', ') || 'none'}`,
   )
-  expect(fired).not.toContain('MandateNoLeader')
+  expect(fired).toEqual(rowOf(brokerCrash).alerts)
 }
 
 const timeout = 3_600_000
@@ -282,7 +278,7 @@ const timeout = 3_600_000
 test('each row of the table is measured', () => {
   const keys = [...Object.keys({ ...ofProcesses, ...secondCrash, ...permission, ...outage }), brokerCrash]
   for (const key of keys) rowOf(key)
-  expect(tableOf('docs/guides/production.md', '## When a leader fails')).toHaveLength(keys.length)
+  expect(tableOf(page, '## When a leader fails')).toHaveLength(keys.length)
 })
 
 describeUnless(missingPrometheus, 'Prometheus', () => {
