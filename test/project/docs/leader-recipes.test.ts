@@ -27,6 +27,9 @@ function example(guide: string, heading: string, given = {}, around = (code: str
   return run(around(recipeOf(guide, `## ${heading}`)), client, { console, delay, once, ...given })
 }
 
+/** What the production guide's program needs for its last line. */
+const exiting = { stop: async () => ({ isClean: true }), process: { exit() {} } }
+
 const stop = (running: Promise<unknown>): Promise<unknown> => clock.settle(Promise.all([running, client.close()]))
 
 describe('a leader', () => {
@@ -129,7 +132,7 @@ test("the production guide's leader keeps its term, and gives it up when a step 
   const step = (signal: AbortSignal) => (signals.push(signal) === 100 ? new Promise(() => {}) : undefined)
   const leaderOf = (code: string) =>
     code.slice(code.indexOf('async function')).replace(/\/\/ Do one step.*/, 'await step(signal)')
-  const running = example('production.md', 'The program', { step, stop: vi.fn() }, leaderOf)
+  const running = example('production.md', 'The program', { step, ...exiting }, leaderOf)
   await until(() => signals.length === 101, 170_000)
   expect(new Set(signals.slice(0, 100)).size).toBe(1)
   expect(signals[0]?.reason).toMatchObject({ name: 'TimeoutError' })
@@ -143,8 +146,7 @@ describe('a preferred zone', () => {
     leaders = []
   })
 
-  /** Returns a function that cuts the replica off for good, as a crash does. */
-  function start(memberId: string, ZONE: string): () => void {
+  function start(memberId: string, ZONE: string): { crash(): void; stop(): Promise<void> } {
     const link = cluster.link()
     const { client } = watchedClient({ memberId, kafka: link })
     const control = async (leadership: Leadership): Promise<void> => {
@@ -153,16 +155,23 @@ describe('a preferred zone', () => {
     }
     const setTimeout = (act: () => void, ms: number) => ({ unref: () => clock.setTimer(ms, act) })
     const clearTimeout = (timer?: { cancel(): void }) => timer?.cancel()
-    const given = { control, once, setTimeout, clearTimeout, process: { env: { ZONE } } }
+    const given = {
+      ...exiting,
+      control,
+      once,
+      setTimeout,
+      clearTimeout,
+      process: { ...exiting.process, env: { ZONE } },
+    }
     run(recipeOf('fail-over.md', '## Prefer a zone'), client, given).catch((error) =>
       expect(error).toMatchObject({ code: 'CLOSED' }),
     )
-    return () => link.cut()
+    return { crash: () => link.cut(), stop: () => clock.settle(client.close()) }
   }
 
   test('gets the role back after the hold-down, and loses it only when its last replica has died', async () => {
     start('backup', other)
-    await clock.advance(5_000)
+    await clock.advance(10_000)
     const first = start('first', preferred)
     await clock.advance(55_000)
     expect(leaders).toEqual(['backup'])
@@ -170,19 +179,34 @@ describe('a preferred zone', () => {
     const second = start('second', preferred)
     start('late backup', other)
     await clock.advance(5_000)
-    first()
+    first.crash()
     await clock.advance(120_000)
     expect(leaders).toEqual(['backup', 'first', 'second'])
-    second()
+    second.crash()
     await clock.advance(45_000)
     expect(leaders.slice(3)).toEqual([expect.stringContaining('backup')])
   })
 
+  test('keeps the role through a rolling deploy', async () => {
+    const old = [start('old 1', preferred)]
+    await clock.advance(1_000)
+    old.push(start('old 2', preferred))
+    start('backup', other)
+    for (const [index, replica] of old.entries()) {
+      await clock.advance(10_000)
+      await replica.stop()
+      await clock.advance(1_000)
+      start(`new ${index + 1}`, preferred)
+    }
+    await clock.advance(10_000)
+    expect(leaders).toEqual(['old 1', 'old 2', 'new 1'])
+  })
+
   test('does not get the role while its replicas die at their start', async () => {
     start('backup', other)
-    await clock.advance(5_000)
+    await clock.advance(10_000)
     for (let count = 0; count < 8; count++) {
-      const crash = start(`replica ${count}`, preferred)
+      const { crash } = start(`replica ${count}`, preferred)
       await clock.advance(20_000)
       crash()
     }

@@ -4,7 +4,8 @@
  */
 import { readFileSync, writeSync } from 'node:fs'
 
-const never = () => new Promise(() => {})
+/** The timer keeps the process alive, as a frozen socket does. */
+const never = () => new Promise(() => setInterval(() => {}, 60_000))
 const bug = () => {
   throw new Error('a bug')
 }
@@ -12,7 +13,10 @@ const bug = () => {
 /** A fault that gives true makes the leader's function return. */
 const faults = {
   throws: bug,
-  returns: () => true,
+  returns() {
+    void never()
+    return true
+  },
   hangs: never,
   'throws in a timer': () => void setImmediate(bug),
   'leaves a rejection unhandled': () => void Promise.reject(new Error('a bug')),

@@ -69,7 +69,7 @@ const ofProcesses: Readonly<Record<string, Failure>> = {
       return { at: leader.signal('SIGTERM') }
     },
   },
-  'hangs, and you depose it': {
+  '`mandate depose': {
     async cause({ cluster, service, leader }) {
       await leader.fail('hangs')
       const at = Date.now()
@@ -111,7 +111,7 @@ const ofProcesses: Readonly<Record<string, Failure>> = {
 }
 
 const secondCrash: Readonly<Record<string, Failure>> = {
-  'soon after a takeover': {
+  'taking over from a crashed leader': {
     async cause({ service, leader, round }) {
       const { term } = service.steps.at(-1) as Step
       if (round % 2 === 0) await leader.fail('exits')
