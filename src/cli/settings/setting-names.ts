@@ -15,14 +15,15 @@ const names: Readonly<Record<string, string>> = {
   'remove kafka.sasl': `remove KAFKA_SASL_* (sasl.*), and set ${protocol} to PLAINTEXT or SSL`,
   '(connectionTimeout)': '(socket.connection.setup.timeout.ms)',
 }
-/** A host or a topic may have such a name too, but stands in quotes or before a port. */
-const options = /(?:set|remove) kafka\.(?:ssl|sasl)(?![\w.])|(?<= )kafka(?:\.[a-z]+)+(?=[ ,;]|$)|\(connectionTimeout\)/g
+/** A host or a topic may have such a name too, but stands in quotes or before a port. An option may end a sentence. */
+const options =
+  /(?:set|remove) kafka\.(?:ssl|sasl)(?!\.?\w)|(?<= )kafka(?:\.[a-z]+)+(?=\.?(?:[ ,;]|$))|\(connectionTimeout\)/g
 
 export function withCommandLineNames(message: string): string {
   return message.replace(options, (name) => names[name] ?? name)
 }
 
-const fields = /(?<=^| )kafka\.((?:brokers|ssl|sasl|clientId|connectionTimeout)(?:\.[a-zA-Z]+)?)(?=[ ,;]|$)/g
+const fields = /(?<=^| )kafka\.((?:brokers|ssl|sasl|clientId|connectionTimeout)(?:\.[a-zA-Z]+)?)(?=\.?(?:[ ,;]|$))/g
 
 /** The same for the user of `--kafka-module`, who has written these options in the file `path`. */
 export function withModuleNames(message: string, path: string): string {

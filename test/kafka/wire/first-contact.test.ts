@@ -5,7 +5,7 @@ import { createServer } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
 import { systemRuntime } from '../../../src/base/runtime.js'
 import { thrownText } from '../../../src/base/thrown.js'
-import { withCommandLineNames } from '../../../src/cli/settings/setting-names.js'
+import { withCommandLineNames, withModuleNames } from '../../../src/cli/settings/setting-names.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { selfSignedCertificate } from '../../support/certificate.js'
 import { endTxnResponse, respondWithVersions, startScriptedBroker } from './scripted-broker.js'
@@ -55,6 +55,14 @@ test("a TLS alert is shown without OpenSSL's prefix, and the passphrase is hidde
     /\d: TLS error: \w+ alert certificate required; if this listener requires a client certificate, set kafka.ssl.cert/,
   )
   expect(thrownText(new Error('tried open sesame'))).toBe('tried ***')
+})
+
+test.each(['', '.', '. Still trying', '; trying again'])('the command line renames an option before %j', (rest) => {
+  expect(withCommandLineNames(`set kafka.sasl${rest}`)).toBe(
+    `set KAFKA_SASL_MECHANISM, KAFKA_SASL_USERNAME and KAFKA_SASL_PASSWORD (sasl.*)${rest}`,
+  )
+  expect(withCommandLineNames(`set kafka.ssl.ca${rest}`)).toBe(`set KAFKA_SSL_CA (ssl.ca.location)${rest}`)
+  expect(withModuleNames(`set kafka.ssl${rest}`, 'msk.mjs')).toBe(`set ssl in msk.mjs${rest}`)
 })
 
 test('command-line error messages do not rewrite host or topic names that look like options', () => {
