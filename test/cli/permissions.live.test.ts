@@ -178,7 +178,9 @@ describeWithOwnKafka('the command line on a cluster with log-in', withRights, (c
       mandate(['roles'], { environment }),
     ])
     const status = { token: String(token), coordinatorToken, authority: 'superseded' }
-    for (const { stdout } of [json, listed]) expect(JSON.parse(stdout).roles).toMatchObject([status])
+    // `roles` also lists the roles that earlier tests have left.
+    for (const { stdout } of [json, listed])
+      expect(JSON.parse(stdout).roles).toContainEqual(expect.objectContaining({ role: 'bumped', ...status }))
     expect(text.stdout).toContain(`${token} (superseded), the coordinator has ${coordinatorToken}`)
     expect(await client.describe('never-led')).not.toHaveProperty('coordinatorToken')
   })
