@@ -7,6 +7,7 @@ import { isCoordinationError } from '../base/errors.js'
 import type { Runtime } from '../base/runtime.js'
 import { WarningLimit } from '../base/warning-limit.js'
 import type { Node } from '../kafka/requests/api-table.js'
+import { RequestFailure } from '../kafka/requests/connection.js'
 import type { ResponseTimes } from '../kafka/requests/response-times.js'
 import type { Settings } from '../options/settings.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
@@ -32,6 +33,8 @@ export class RequestFailures {
   #failingSince: number | undefined
   /** The names of the brokers whose requests have failed since `#failingSince`. */
   readonly #failing = new Set<string>()
+  /** The newest failure to connect or log in since then. Unlike a timeout, it names its cause. */
+  #connectFailure: Error | undefined
   /** Whether an address in the user's list has responded since then, so that a part of the cluster is up. */
   #hasSeedResponded = false
   #hasAlerted = false
@@ -92,6 +95,7 @@ export class RequestFailures {
     this.#last = { error, at: now }
     this.#failingSince ??= now
     if (to !== 'seed') this.#failing.add(brokerName(to))
+    if (error instanceof RequestFailure && error.kind === 'unreachable') this.#connectFailure = error
     const slowMs = this.#pace.responseTimes.lastSlowMs
     const isLong = now - this.#failingSince >= silentForMs
     // On a slow cluster, responses and timeouts alternate, so the failures need not last.
@@ -103,7 +107,8 @@ export class RequestFailures {
     this.#hasAlerted = true
     const seconds = Math.round((now - this.#failingSince) / 1_000)
     const named = `Kafka ${[...this.#failing].join(' and ')} ${this.#failing.size > 1 ? 'have' : 'has'} not`
-    const message = `${this.#hasSeedResponded ? named : 'No Kafka broker has'} answered for ${seconds} s${this.#unreached ? ' at its advertised address' : ''}: ${error.message}; trying again. Check the brokers and the network`
+    const reason = (this.#connectFailure ?? error).message
+    const message = `${this.#hasSeedResponded ? named : 'No Kafka broker has'} answered for ${seconds} s${this.#unreached ? ' at its advertised address' : ''}: ${reason}; trying again. Check the brokers and the network`
     this.#diagnostics.alert({}, message)
   }
 
@@ -128,6 +133,7 @@ export class RequestFailures {
     if (this.#hasSeedResponded) return
     this.#failing.clear()
     this.#failingSince = undefined
+    this.#connectFailure = undefined
     this.#hasAlerted = false
     if (from === 'seed') return
     this.#unreached = null

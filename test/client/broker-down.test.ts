@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest'
 import { leasePolicy } from '../../src/election/policy.js'
 import type { CoordinationClient } from '../../src/index.js'
+import { RequestFailure } from '../../src/kafka/requests/connection.js'
 import { RequestFailures } from '../../src/services/request-failures.js'
 import { diagnosticsTo } from '../../src/telemetry/diagnostics.js'
 import { warningsTo } from '../support/logger.js'
@@ -90,5 +91,22 @@ describe('the warning about requests without a response', () => {
       else await clock.advance(5_000)
     }
     expect(warnings.map((text) => text.split(' answered for 5 s: refused')[0])).toEqual(subjects)
+  })
+
+  test.each([
+    ['unreachable, wait, timeout', 'unreachable'],
+    ['unreachable, timeout, wait, closed', 'unreachable'],
+    ['timeout, wait, unreachable', 'unreachable'],
+    ['unreachable, response, closed, wait, timeout', 'timeout'],
+  ])('after the failures "%s" gives the reason %s', async (steps, reason) => {
+    const warnings: string[] = []
+    const pace = { responseTimes: { responseMs: 0, lastSlowMs: undefined }, settings: { policy: leasePolicy({}) } }
+    const failures = new RequestFailures(clock, diagnosticsTo(warningsTo(warnings)), pace)
+    for (const step of steps.split(', ')) {
+      if (step === 'wait') await clock.advance(5_000)
+      else if (step === 'response') failures.trackResponse('seed')
+      else failures.trackFailure('seed', new RequestFailure(step as RequestFailure['kind'], step, { written: false }))
+    }
+    expect(warnings).toEqual([expect.stringContaining(`for 5 s: ${reason};`)])
   })
 })
