@@ -8,7 +8,7 @@ import { projectPath } from '../../support/project-root.js'
 import { fuzz } from './fuzz.js'
 import type { Results } from './programs/feed.js'
 
-const files = ['formats', 'kafka', 'dev-broker', 'files', 'registry']
+const files = ['formats', 'kafka', 'dev-broker', 'files', 'run', 'registry']
 const seed = process.env.SEED ?? String(isLongForm ? randomInt(2 ** 32) : 1)
 
 async function feed<Task extends keyof Results>(task: Task, file: string): Promise<readonly Results[Task][]> {
