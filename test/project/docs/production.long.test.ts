@@ -139,7 +139,11 @@ const permission: Readonly<Record<string, Failure>> = {
       }
       await admin.connect()
       await admin.createAcls({ acl: [denial] })
-      return { at: Date.now(), mend: () => admin.deleteAcls({ filters: [denial] }).finally(() => admin.disconnect()) }
+      const mend = async (): Promise<void> => {
+        await admin.deleteAcls({ filters: [denial] })
+        await admin.disconnect()
+      }
+      return { at: Date.now(), mend }
     },
     rounds: 2,
   },
