@@ -100,7 +100,7 @@ export class Replica {
 }
 
 export class Service implements AsyncDisposable {
-  readonly role = freshName('controller')
+  readonly role: string = freshName('controller')
   readonly replicas: Replica[] = []
   // Within the project, the program finds the package by its name.
   readonly #path = `build/test/${this.role}.mjs`
