@@ -7,7 +7,7 @@ export const seedsOfWorlds = {
   calls: [30, 1_500],
   lifecycle: [40, 3_000],
   retries: [20, 1_500],
-  roles: [250, 10_000],
+  roles: [1_000, 10_000],
   durable: [50, 3_000],
   fleet: [50, 3_000],
   outage: [50, 3_000],
