@@ -1,6 +1,6 @@
 /** The tutorials, each on a fresh dev broker. */
 import { expect, test } from 'vitest'
-import { sectionOf, textOf } from './pages.js'
+import { textOf } from './pages.js'
 import { followTutorial } from './tutorial.js'
 
 test('the tutorial works as printed, from an empty folder', async () => {
@@ -10,5 +10,6 @@ test('the tutorial works as printed, from an empty folder', async () => {
 })
 
 test("the first steps with entities work as printed, after the tutorial's install", async () => {
-  await followTutorial(sectionOf('docs/tutorial.md', '## Install the package') + textOf('docs/tutorial-entities.md'))
+  const [install] = textOf('docs/tutorial.md').split('## Start the dev broker')
+  await followTutorial(install + textOf('docs/tutorial-entities.md'))
 })
