@@ -23,7 +23,7 @@ const [first] = clients
 if (first === undefined) throw new Error('a crowd of nobody')
 for (const client of clients) void client.acquire(role)
 for (;;) {
-  const { roster } = await first.describe(role)
+  const { roster } = await first.describe(role, { timeoutMs: 120_000 })
   if (roster.length >= count) break
   await delay(20)
 }
