@@ -27,7 +27,7 @@ function example(guide: string, heading: string, given = {}, around = (code: str
   return run(around(recipeOf(guide, `## ${heading}`)), client, { console, delay, once, ...given })
 }
 
-/** What the production guide's program needs for its last line. */
+/** Stubs of `stop` and `process.exit`, which the production guide's program and the zone recipe call when `lead` resolves. */
 const exiting = { stop: async () => ({ isClean: true }), process: { exit() {} } }
 
 const stop = (running: Promise<unknown>): Promise<unknown> => clock.settle(Promise.all([running, client.close()]))

@@ -1,4 +1,4 @@
-/** What `mandate run` reads: the kernel's line about a process, whose name the process chooses, and its watchdog's orders. */
+/** The decoders of `mandate run`: one for /proc/PID/stat, which holds a name that the process chooses, and one for the watchdog's orders. */
 
 import type { ProcessRow } from '../../../src/cli/run/lineage.js'
 import { decodeOrders } from '../../../src/cli/run/orders.js'
