@@ -10,6 +10,7 @@ import { clock, cluster, useCluster } from '../../support/memory.js'
 import { SimulatedProcess } from '../../support/simulated-process.js'
 import { Counts } from './counts.js'
 import { FleetLife } from './fleet/life.js'
+import { sendAs } from './fleet/messages/senders.js'
 import { Updater } from './fleet/updates.js'
 import { History } from './history.js'
 import { type LifeOptions, MemberLife } from './member-life.js'
@@ -113,4 +114,14 @@ test('a step after the faults does not wait for the drain of a process that an u
   const drained = FleetLife.prototype.operate.call(life, 'drain', () => new Promise(() => {}))
   process.kill()
   await expect(clock.settle(drained)).resolves.toBeUndefined()
+})
+
+test('a step after the faults does not wait for the messages of a process that an update has killed', async () => {
+  const { process } = machine()
+  const handle = { update: () => deferred().promise }
+  const owner = { process, open: async () => handle, call: (_: string, call: Promise<void>) => call }
+  const sent = sendAs({ ownerOf: () => owner } as never, 'e', [])
+  await clock.advance(1)
+  process.kill()
+  await expect(clock.settle(sent)).resolves.toBeUndefined()
 })

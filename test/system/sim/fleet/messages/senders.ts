@@ -9,15 +9,27 @@ export type ChosenLetter = Pick<
   'entity' | 'kind' | 'afterMs' | 'pauseMs' | 'vice' | 'viceCalls' | 'lateTopic'
 >
 
-/** Sends with an update of `sender`. Resolves with its owner, or with undefined after an error. */
+/** Sends with an update of `sender`. Resolves with its owner, or with undefined after an error or the owner's death. */
 export async function sendAs(
   world: FleetWorld,
   sender: string,
   letters: readonly ChosenLetter[],
 ): Promise<FleetLife | undefined> {
   const owner = world.ownerOf(sender)
-  const handle = await owner?.open(sender)
-  if (owner === undefined || handle === undefined || handle instanceof Error) return undefined
+  if (owner === undefined) return undefined
+  // An update from before the end of the faults may still be queued, and kill the process.
+  const isSent = await Promise.race([sendAt(owner, world, sender, letters), owner.process.ended])
+  return isSent === true ? owner : undefined
+}
+
+async function sendAt(
+  owner: FleetLife,
+  world: FleetWorld,
+  sender: string,
+  letters: readonly ChosenLetter[],
+): Promise<boolean> {
+  const handle = await owner.open(sender)
+  if (handle instanceof Error) return false
   const update = handle.update((_, turn) => {
     const cause = `chosen ${world.history.events++}`
     turn.send({ topic: effectsTopic, messages: [{ value: cause }] })
@@ -25,5 +37,5 @@ export async function sendAs(
   })
   const answer = await owner.call('letters', update)
   await handle.close()
-  return answer instanceof Error ? undefined : owner
+  return !(answer instanceof Error)
 }
