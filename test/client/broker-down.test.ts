@@ -59,6 +59,12 @@ describe('a coordinator that owes a marker', () => {
   })
 })
 
+function watchedFailures(): { readonly failures: RequestFailures; readonly warnings: readonly string[] } {
+  const warnings: string[] = []
+  const pace = { responseTimes: { responseMs: 0, lastSlowMs: undefined }, settings: { policy: leasePolicy({}) } }
+  return { failures: new RequestFailures(clock, diagnosticsTo(warningsTo(warnings)), pace), warnings }
+}
+
 describe('the warning about requests without a response', () => {
   useCluster()
 
@@ -81,9 +87,7 @@ describe('the warning about requests without a response', () => {
     ['2 fails, seed answers, 2 answers, 2 fails, wait, seed fails', ['No Kafka broker has']],
     ['seed fails, seed answers, wait, 2 fails', []],
   ])('after "%s" is %j', async (steps, subjects) => {
-    const warnings: string[] = []
-    const pace = { responseTimes: { responseMs: 0, lastSlowMs: undefined }, settings: { policy: leasePolicy({}) } }
-    const failures = new RequestFailures(clock, diagnosticsTo(warningsTo(warnings)), pace)
+    const { failures, warnings } = watchedFailures()
     for (const [who, outcome] of steps.split(', ').map((step) => step.split(' '))) {
       const broker = who === 'seed' ? who : { id: Number(who), host: 'k', port: Number(who) }
       if (outcome === 'fails') failures.trackFailure(broker, new Error('refused'))
@@ -99,9 +103,7 @@ describe('the warning about requests without a response', () => {
     ['timeout, wait, unreachable', 'unreachable'],
     ['unreachable, response, closed, wait, timeout', 'timeout'],
   ])('after the failures "%s" gives the reason %s', async (steps, reason) => {
-    const warnings: string[] = []
-    const pace = { responseTimes: { responseMs: 0, lastSlowMs: undefined }, settings: { policy: leasePolicy({}) } }
-    const failures = new RequestFailures(clock, diagnosticsTo(warningsTo(warnings)), pace)
+    const { failures, warnings } = watchedFailures()
     for (const step of steps.split(', ')) {
       if (step === 'wait') await clock.advance(5_000)
       else if (step === 'response') failures.trackResponse('seed')
