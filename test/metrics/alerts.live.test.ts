@@ -6,6 +6,7 @@ import { eventually } from '../support/eventually.js'
 import { freePorts } from '../support/free-ports.js'
 import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { Program } from '../support/program.js'
+import { Supervisor } from '../support/supervisor.js'
 import { missingPrometheus, Prometheus } from './prometheus.js'
 import type { Behaviour } from './replica.js'
 import { requiring, rulesOf } from './rules.js'
@@ -44,36 +45,24 @@ const named: readonly (readonly [string, Case])[] = Object.entries(cases)
 
 const freePort = async (): Promise<number> => Number(await freePorts(1))
 
-/** Keeps a process running and scraped, as a supervisor does. */
-class Replica {
-  #program: Program | undefined
-  #isStopped = false
-  readonly #supervised: Promise<void>
-
-  constructor(prometheus: Prometheus, brokers: readonly string[], role: string, one: Case) {
-    this.#supervised = this.#supervise(prometheus, brokers, role, one)
-  }
-
-  get hasLed(): boolean {
-    return this.#program?.lines.includes('leading') === true
-  }
-
-  async stop(signal: NodeJS.Signals): Promise<void> {
-    this.#isStopped = true
-    this.#program?.signal(signal)
-    await this.#supervised
-  }
-
-  async #supervise(prometheus: Prometheus, brokers: readonly string[], role: string, one: Case): Promise<void> {
-    let port = await freePort()
-    while (!this.#isStopped) {
+/** Keeps a process running and scraped. */
+async function startReplica(
+  prometheus: Prometheus,
+  brokers: readonly string[],
+  role: string,
+  one: Case,
+): Promise<Supervisor> {
+  let port = await freePort()
+  return new Supervisor(
+    () => {
       prometheus.addTarget(port)
-      this.#program = new Program('build/test/metrics/replica.js', brokers, [one.does, role, `${port}`], one.variables)
-      await this.#program.ended
-      if (one.moves || this.#isStopped) prometheus.removeTarget(port)
+      return new Program('build/test/metrics/replica.js', brokers, [one.does, role, `${port}`], one.variables)
+    },
+    async (isStopped) => {
+      if (one.moves || isStopped) prometheus.removeTarget(port)
       if (one.moves) port = await freePort()
-    }
-  }
+    },
+  )
 }
 
 describeUnless(missingPrometheus, 'Prometheus', () => {
@@ -82,17 +71,18 @@ describeUnless(missingPrometheus, 'Prometheus', () => {
       const suffix = freshName('')
       const required = named.filter(([, { isRequired }]) => isRequired).map(([name]) => name + suffix)
       await using prometheus = new Prometheus(await freePort(), [rulesOf('alerts.yml'), requiring(required)])
-      const replicas = new Map<Replica, string>()
+      const replicas = new Map<Supervisor, string>()
       await using _replicas = {
         async [Symbol.asyncDispose]() {
           await Promise.all([...replicas.keys()].map((replica) => replica.stop('SIGKILL')))
         },
       }
-      const start = (name: string, one: Case): void =>
-        void replicas.set(new Replica(prometheus, cluster().bootstrap, name + suffix, one), name)
+      const start = async (name: string, one: Case): Promise<void> => {
+        replicas.set(await startReplica(prometheus, cluster().bootstrap, name + suffix, one), name)
+      }
       const read = async (name: string, query: string): Promise<number> =>
         (await prometheus.query(query.replace('ROLE', `role="${name}${suffix}"`)))[0]?.value ?? 0
-      for (const [name, one] of named) for (let count = 0; count < one.replicas; count++) start(name, one)
+      for (const [name, one] of named) for (let count = 0; count < one.replicas; count++) await start(name, one)
 
       // The worst deploy: it always stops the leader, and Prometheus sees each term.
       const old = new Set([...replicas].filter(([, name]) => name === 'deploy').map(([replica]) => replica))
@@ -100,10 +90,12 @@ describeUnless(missingPrometheus, 'Prometheus', () => {
       await eventually(async () => (await read('deploy', 'count(mandate_held{ROLE})')) === old.size)
       await eventually(async () => (await read('deploy', 'count_over_time(max(mandate_term{ROLE})[20m:15s])')) > 0)
       for (let moved = 1; old.size > 0; moved++) {
-        start('deploy', cases.deploy)
-        const leader = await eventually(() => [...old].find(({ hasLed }) => hasLed) ?? false)
-        old.delete(leader as Replica)
-        await (leader as Replica).stop('SIGTERM')
+        await start('deploy', cases.deploy)
+        const leader = await eventually(
+          () => [...old].find(({ program }) => program.lines.includes('leading')) ?? false,
+        )
+        old.delete(leader as Supervisor)
+        await (leader as Supervisor).stop('SIGTERM')
         await eventually(async () => (await moves()) === moved)
       }
       // Silence shows only when the longest wait of a rule for roles has passed.

@@ -12,6 +12,7 @@ import { freePorts } from '../../support/free-ports.js'
 import { freshName } from '../../support/kafka-suites.js'
 import { Program } from '../../support/program.js'
 import { projectPath } from '../../support/project-root.js'
+import { Supervisor } from '../../support/supervisor.js'
 import { recipeOf } from './recipe-trial.js'
 
 const restartMs = 1_000
@@ -35,11 +36,10 @@ export class Replica {
   readonly port: number
   /** Present if the service was started with `hasProxies`. */
   readonly proxy: FrameProxy | undefined
-  readonly #programs: Program[] = []
+  /** One for each `start`. */
+  readonly #supervisors: Supervisor[] = []
   readonly #start: () => Program
   readonly #faultFile: string
-  #isStopped = false
-  #supervised: Promise<void> = Promise.resolve()
 
   constructor(path: string, brokers: readonly string[], port: number, proxy: FrameProxy | undefined) {
     this.port = port
@@ -52,25 +52,26 @@ export class Replica {
 
   /** The running process, or the last one. */
   get program(): Program {
-    return this.#programs.at(-1) as Program
+    return this.#supervisor.program
   }
 
   get steps(): readonly Step[] {
-    const lines = this.#programs.flatMap(({ lines }) => lines).filter((line) => line.startsWith('step '))
+    const lines = this.#supervisors.flatMap(({ programs }) => programs).flatMap(({ lines }) => lines)
     return lines
+      .filter((line) => line.startsWith('step '))
       .map((line) => line.split(' '))
       .map(([, term, at]) => ({ replica: this, term: Number(term), at: Number(at) }))
   }
 
   start(): void {
-    this.#isStopped = false
-    this.#supervised = this.#supervise()
+    const pause = async (isStopped: boolean): Promise<void> => {
+      if (!isStopped) await delay(restartMs)
+    }
+    this.#supervisors.push(new Supervisor(this.#start, pause))
   }
 
-  async stop(): Promise<void> {
-    this.#isStopped = true
-    await this.program.end()
-    await this.#supervised
+  stop(): Promise<void> {
+    return this.#supervisor.stop('SIGKILL')
   }
 
   /** Returns the time of the signal. */
@@ -90,12 +91,8 @@ export class Replica {
     return Number(String(line).split(' ')[1])
   }
 
-  async #supervise(): Promise<void> {
-    while (!this.#isStopped) {
-      this.#programs.push(this.#start())
-      await this.program.ended
-      if (!this.#isStopped) await delay(restartMs)
-    }
+  get #supervisor(): Supervisor {
+    return this.#supervisors.at(-1) as Supervisor
   }
 }
 

@@ -108,9 +108,6 @@ const ofProcesses: Readonly<Record<string, Failure>> = {
     },
     rounds: 2,
   },
-}
-
-const secondCrash: Readonly<Record<string, Failure>> = {
   'taking over from a crashed leader': {
     async cause({ service, leader, round }) {
       const { term } = service.steps.at(-1) as Step
@@ -280,7 +277,7 @@ async function measureBrokerCrashes(cluster: KafkaCluster, service: Service, pro
 const timeout = 3_600_000
 
 test('each row of the table is measured', () => {
-  const keys = [...Object.keys({ ...ofProcesses, ...secondCrash, ...permission, ...outage }), brokerCrash]
+  const keys = [...Object.keys({ ...ofProcesses, ...permission, ...outage }), brokerCrash]
   for (const key of keys) rowOf(key)
   expect(tableOf(page, '## When a leader fails')).toHaveLength(keys.length)
 })
@@ -294,14 +291,12 @@ describeUnless(missingPrometheus, 'Prometheus', () => {
     'one broker, transaction.version 0',
     { nodes: 1, transactionVersion: 0, overrides },
     (cluster) => {
-      test('the processes fail', { timeout }, () =>
-        measureTogether(cluster(), { ...ofProcesses, ...secondCrash, ...permission }),
-      )
+      test('the processes fail', { timeout }, () => measureTogether(cluster(), { ...ofProcesses, ...permission }))
     },
   )
 
   describeWithOwnKafka('three brokers, transaction.version 2', { nodes: 3, transactionVersion: 2 }, (cluster) => {
-    test('the processes fail', { timeout }, () => measureTogether(cluster(), { ...ofProcesses, ...secondCrash }))
+    test('the processes fail', { timeout }, () => measureTogether(cluster(), ofProcesses))
     test('a broker crashes', { timeout }, () =>
       withServices(cluster(), [undefined], ([service], prometheus) =>
         measureBrokerCrashes(cluster(), service as Service, prometheus),
