@@ -6,10 +6,9 @@ import type { Shard } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import { eventually } from '../../support/eventually.js'
-import { tell } from '../../support/form.js'
 import { numbers } from '../../support/input-topic.js'
 import { freshName } from '../../support/kafka-suites.js'
-import { kafkaAt } from '../../support/kafkajs.js'
+import { kafkaAt, sendByPartition } from '../../support/kafkajs.js'
 import { LiveClients } from '../../support/live.js'
 import { warningsTo, withCause } from '../../support/logger.js'
 import { readCommittedLog } from '../../support/raw-log.js'
@@ -83,10 +82,8 @@ export class Pipeline implements AsyncDisposable {
 
   /** Spreads the values over the partitions of the input, from 0. */
   async write(values: readonly string[], sender: Pick<Producer, 'send'> = this.producer): Promise<void> {
-    await sender.send({
-      topic: this.input,
-      messages: values.map((value, index) => ({ value, partition: index % this.#partitions })),
-    })
+    const messages = values.map((value, index) => ({ value, partition: index % this.#partitions }))
+    await sendByPartition(sender, this.input, messages)
   }
 
   /** Its transactional id is `GROUP.NAME`. */
@@ -146,9 +143,6 @@ export async function underLoad(
   })
   await Promise.all([told, load()])
   await eventually(() => pipeline.hasNoLag())
-  // When kafkajs repeats a send, it drops the records of a partition whose new leader has already responded to that send.
-  const input = await pipeline.valuesOf(pipeline.input)
-  if (input.length !== written) tell(`kafkajs has acknowledged ${written} records, and stored ${input.length}`)
-  await flows(input.length)
-  expect(await pipeline.copied()).toEqual(input)
+  await flows(written)
+  expect(await pipeline.copied()).toEqual(numbers(written))
 }

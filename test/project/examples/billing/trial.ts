@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Kafka } from 'kafkajs'
-import { kafkaAt } from '../../../support/kafkajs.js'
+import { kafkaAt, sendByPartition } from '../../../support/kafkajs.js'
 import { Program } from '../../../support/program.js'
 import { readCommittedLog } from '../../../support/raw-log.js'
 import { deleteTopics, makeTopics } from '../../../support/topics.js'
@@ -147,7 +147,7 @@ class Shop implements AsyncDisposable {
             partition: order % partitions,
           }
         })
-        await producer.send({ topic: `${this.name}.orders`, messages })
+        await sendByPartition(producer, `${this.name}.orders`, messages)
         await delay(50)
       }
     } finally {
