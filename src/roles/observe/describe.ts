@@ -22,6 +22,7 @@ import type { Services } from '../../services/services.js'
 import type { CoordinationLog } from '../../topics/coordination-log.js'
 import { readLateMarkers } from '../late-markers.js'
 import type { LeaseAges, UndatedRole } from './lease-ages.js'
+import { readMissedRenewals } from './renewals.js'
 
 interface ObservedRole {
   readonly log: CoordinationLog
@@ -98,6 +99,7 @@ async function observeAll(
   log: CoordinationLog,
   deadline: Deadline,
 ): Promise<ReadonlyMap<Role, KnownRole>> {
+  const readAt = services.runtime.monotonicNow()
   const [, transactionVersion] = await Promise.all([
     log.readAllToEnd(undefined, deadline),
     services.transactionVersion(deadline),
@@ -108,6 +110,11 @@ async function observeAll(
     return state === undefined || holdsAnything(state)
   })
   const lookups = await describeTransactions(services.cluster, roles, deadline)
+  for (const role of roles) {
+    const lookup = lookups.get(role)
+    if (lookup !== undefined && !isCoordinationError(lookup)) log.applyLookup(role, lookup)
+  }
+  await readMissedRenewals(services, log, roles, readAt, deadline)
   const known = new Map<Role, KnownRole>()
   const keep = (role: Role, one: KnownRole): unknown => known.set(role, { ...one, at: instantOf(services.runtime) })
   const unexplained: Role[] = []
@@ -118,7 +125,6 @@ async function observeAll(
       keep(role, { state: log.stateOf(role), authority: 'unknown' })
       continue
     }
-    if (lookup !== undefined) log.applyLookup(role, lookup)
     const state = log.stateOf(role)
     // The lookup may have made a tombstone count, so that the role was given up.
     if (state !== undefined && !holdsAnything(state)) continue
@@ -232,6 +238,7 @@ function agrees({ state, lookup }: ObservedRole, authority: Authority): boolean 
 
 async function observeOnce(services: Services, role: Role, deadline: Deadline): Promise<ObservedRole> {
   const log = await services.log(deadline)
+  const readAt = services.runtime.monotonicNow()
   const [, transactionVersion] = await Promise.all([
     log.readToEnd(role, deadline),
     services.transactionVersion(deadline),
@@ -239,6 +246,7 @@ async function observeOnce(services: Services, role: Role, deadline: Deadline): 
   await readLateMarkers(services, log, [role], deadline)
   const lookup = await services.lookups.lookUp(role, deadline)
   log.applyLookup(role, lookup)
+  await readMissedRenewals(services, log, [role], readAt, deadline)
   const state = log.stateOf(role)
   // Not `vacant` before it is certain that the role lies in no other partition.
   if (lookup.found && state !== undefined && state.lease === undefined) await log.readElsewhere(deadline)

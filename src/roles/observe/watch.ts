@@ -25,6 +25,7 @@ import type { CoordinationLog } from '../../topics/coordination-log.js'
 import { type RoleNote, type StatusWithNote, withNote } from '../../topics/notes-view.js'
 import { type KnownRole, statusOf, undatedOf } from './describe.js'
 import type { LeaseAges, LeaseEndOf } from './lease-ages.js'
+import { readMissedRenewals } from './renewals.js'
 
 /** The parts of a status whose change is reported. */
 interface Reported {
@@ -166,6 +167,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     })
     this.#finally(unlisten)
     this.#transactionVersion = await this.#persist((deadline) => this.#services.transactionVersion(deadline))
+    const readAt = this.#services.runtime.monotonicNow()
     await this.#persist((deadline) => log.readAllToEnd(this.#roles, deadline))
     const roles = [...(this.#roles ?? log.knownRoles())]
     const led = roles.filter((role) => {
@@ -175,6 +177,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     const { described } = await this.#persist((deadline) => this.#describeRoles(log, led, deadline, { retries: true }))
     this.#leaseEndOf = await this.#ages?.date(undatedOf(this.#services, log, described), untilAborted(signal))
     if (this.#withNotes) await this.#tailNotes(log)
+    await this.#persist((deadline) => readMissedRenewals(this.#services, log, led, readAt, deadline))
     for (const role of roles) this.#onRoleChanged(log, role)
     return log
   }
