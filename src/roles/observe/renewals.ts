@@ -21,7 +21,8 @@ export async function readMissedRenewals(
   const now = runtime.monotonicNow()
   const ended = roles.filter((role) => {
     const lease = log.stateOf(role)?.lease
-    if (lease?.kind !== 'lease') return false
+    // A holder that has exited renews no more.
+    if (lease?.kind !== 'lease' || lease.exit !== undefined) return false
     const end = endOf(lease, undefined)
     return readAt < end && end <= now
   })
