@@ -1,7 +1,13 @@
 /** Implements `Fleet.describe` and `Fleet.members`. Each call reads the newest rows and leases, and writes nothing. */
 import { isCoordinationError } from '../../base/errors.js'
-import { instantOf } from '../../base/runtime.js'
-import { type ClientInternals, describeRole, readLateMarkers, statusOf, undatedOf } from '../../client/internals.js'
+import {
+  type ClientInternals,
+  describeRole,
+  readLateMarkers,
+  readMissedRenewals,
+  statusOf,
+  undatedOf,
+} from '../../client/internals.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import { type EntityName, type FleetName, memberRole, parseEntityName, shardName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
@@ -73,17 +79,19 @@ export async function memberRoles(
   if (ids.length === 0) return new Map()
   const roles = ids.map((member) => memberRole(fleet, member))
   const leases = await services.log(deadline)
+  const readAt = services.runtime.monotonicNow()
   await leases.readAllToEnd(roles, deadline)
   await readLateMarkers(services, leases, roles, deadline)
   const lookups = await describeTransactions(services.cluster, roles, deadline, { retries: true })
-  const at = instantOf(services.runtime)
-  const known = ids.map((member) => {
+  const lookedUp = ids.map((member) => {
     const role = memberRole(fleet, member)
     const lookup = lookups.get(role)
     if (isCoordinationError(lookup)) throw lookup
     if (lookup !== undefined) leases.applyLookup(role, lookup)
-    return { member, role, state: leases.stateOf(role), authority: 'unknown', lookup, at } as const
+    return { member, role, lookup, authority: 'unknown' } as const
   })
+  const instantFor = await readMissedRenewals(services.runtime, leases, roles, readAt, deadline)
+  const known = lookedUp.map((one) => ({ ...one, state: leases.stateOf(one.role), at: instantFor(one.role) }))
   const endOf = await ages?.date(undatedOf(services, leases, known), deadline)
   return new Map(
     known.map((one) => [one.member, statusOf(services, leases, one.role, { ...one, leaseEnd: endOf?.(one.state) })]),

@@ -114,9 +114,9 @@ async function observeAll(
     const lookup = lookups.get(role)
     if (lookup !== undefined && !isCoordinationError(lookup)) log.applyLookup(role, lookup)
   }
-  await readMissedRenewals(services, log, roles, readAt, deadline)
+  const instantFor = await readMissedRenewals(services.runtime, log, roles, readAt, deadline)
   const known = new Map<Role, KnownRole>()
-  const keep = (role: Role, one: KnownRole): unknown => known.set(role, { ...one, at: instantOf(services.runtime) })
+  const keep = (role: Role, one: KnownRole, at = instantFor(role)): unknown => known.set(role, { ...one, at })
   const unexplained: Role[] = []
   for (const role of roles) {
     deadline.signal?.throwIfAborted()
@@ -137,7 +137,7 @@ async function observeAll(
   }
   const observeAgain = async (role: Role): Promise<void> => {
     const one = await observe(services, role, deadline, tokenOf)
-    if (one.state === undefined || holdsAnything(one.state)) keep(role, one)
+    if (one.state === undefined || holdsAnything(one.state)) keep(role, one, instantOf(services.runtime))
     else known.delete(role)
   }
   // Together they share their requests. One by one, each would take round trips of its own.
@@ -246,7 +246,7 @@ async function observeOnce(services: Services, role: Role, deadline: Deadline): 
   await readLateMarkers(services, log, [role], deadline)
   const lookup = await services.lookups.lookUp(role, deadline)
   log.applyLookup(role, lookup)
-  await readMissedRenewals(services, log, [role], readAt, deadline)
+  await readMissedRenewals(services.runtime, log, [role], readAt, deadline)
   const state = log.stateOf(role)
   // Not `vacant` before it is certain that the role lies in no other partition.
   if (lookup.found && state !== undefined && state.lease === undefined) await log.readElsewhere(deadline)

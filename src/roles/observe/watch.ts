@@ -25,7 +25,7 @@ import type { CoordinationLog } from '../../topics/coordination-log.js'
 import { type RoleNote, type StatusWithNote, withNote } from '../../topics/notes-view.js'
 import { type KnownRole, statusOf, undatedOf } from './describe.js'
 import type { LeaseAges, LeaseEndOf } from './lease-ages.js'
-import { readMissedRenewals } from './renewals.js'
+import { endedSince } from './renewals.js'
 
 /** The parts of a status whose change is reported. */
 interface Reported {
@@ -65,6 +65,8 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   readonly #wanted = new Set<Role>()
   /** Roles whose lookup is in flight. */
   readonly #describedAt = new Set<Role>()
+  /** Roles whose first status waits for a second reading. */
+  readonly #heldBack = new Set<Role>()
   readonly #expiries = new Map<Role, number>()
   readonly #undo: (() => void)[] = []
   #timer: Timer | undefined
@@ -177,8 +179,10 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
     const { described } = await this.#persist((deadline) => this.#describeRoles(log, led, deadline, { retries: true }))
     this.#leaseEndOf = await this.#ages?.date(undatedOf(this.#services, log, described), untilAborted(signal))
     if (this.#withNotes) await this.#tailNotes(log)
-    await this.#persist((deadline) => readMissedRenewals(this.#services, log, led, readAt, deadline))
     for (const role of roles) this.#onRoleChanged(log, role)
+    const ended = new Set(endedSince(this.#services.runtime, log, led, readAt))
+    for (const role of ended) this.#heldBack.add(role)
+    if (ended.size > 0) void this.#reportExpired(log, ended)
     return log
   }
 
@@ -239,6 +243,7 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
 
   #take(log: CoordinationLog): LeadershipStatus | undefined {
     for (const role of this.#changed) {
+      if (this.#heldBack.has(role)) continue
       // A lookup is in flight. Report the role when its response arrives.
       if (this.#describedAt.has(role) && log.stateOf(role)?.lease === undefined) continue
       this.#changed.delete(role)
@@ -313,7 +318,10 @@ export class Watch implements AsyncIterableIterator<LeadershipStatus> {
   async #reportExpired(log: CoordinationLog, roles: ReadonlySet<Role>): Promise<void> {
     try {
       await this.#persist((deadline) => log.readAllToEnd(roles, deadline))
-      for (const role of roles) this.#changed.add(role)
+      for (const role of roles) {
+        this.#heldBack.delete(role)
+        this.#changed.add(role)
+      }
       this.#news.notify()
     } catch (error) {
       this.#own.abort(error)
