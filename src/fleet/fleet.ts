@@ -32,6 +32,7 @@ import { listLeftovers, type PruneOptions, prune } from './operate/prune.js'
 import { checkOptionsOf } from './option-tables.js'
 import { aWeight, type FleetOptions, type FleetSettings, fleetSettingsOf } from './options.js'
 import { Participation } from './participation.js'
+import { BodyBudget } from './routing/body-budget.js'
 import { fetchFromOwner } from './routing/fetch.js'
 import { type Forwarder, forward } from './routing/forward.js'
 import type { ForwardOptions, ForwardUpgradeOptions } from './routing/forward-options.js'
@@ -87,8 +88,10 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
       router: new Router(this.#client, this.#source, placement, this.#participation.calls),
       runtime: this.#client.services.runtime,
       tunnels: new Tunnels(this.#client.services.runtime, this.#client.closing),
+      bodies: new BodyBudget(this.#client.services.runtime, this.#client.services.stall),
       leaseMs: this.#client.services.settings.policy.leaseMs,
       warnOfDroppedChanges: (message) => this.#client.services.diagnostics.alert({ fleet }, message),
+      refusesBody: () => this.#participation.refusesBody(),
       hold: (entity) => this.#participation.hold(entity),
     }
     const { router } = this.#forwarder

@@ -18,7 +18,8 @@ export const bytesPerCall = 4_096
 const stallMs = 5_000
 /** The shortest wait that counts as a stall when the heap is filling up, which can happen before `stallMs`. */
 const urgentStallMs = 1_000
-const fullHeapShare = 0.6
+/** It leaves room for the requests in flight, and for the young generation, which the heap's limit includes. */
+const fullHeapShare = 0.5
 /** No update is refused while fewer than this many wait, because so few cannot be what fills the heap. */
 const manyUpdates = 100
 const problemMs = 10_000
@@ -120,7 +121,7 @@ export class Stall {
 
   /** Whether waiting calls of this size leave the heap little room, with or without a stall. */
   isHeapFilledBy(bytes: number): boolean {
-    return bytes >= this.#heapBytes / 8 && usedHeapShare() >= 0.5
+    return bytes >= this.#heapBytes / 8 && usedHeapShare() >= fullHeapShare
   }
 
   /**
@@ -132,6 +133,13 @@ export class Stall {
     const stalledMs = Math.max(member.leaselessMs, this.msFor(own >= manyUpdates))
     if (stalledMs >= stallMs && this.updates * bytesPerCall >= this.maxBytes) return true
     return stalledMs >= this.#urgentMs && usedHeapShare() >= fullHeapShare
+  }
+
+  /** As `refusesUpdate`, for a request whose body has not been read. It records the refusal for `refusalProblem`. */
+  refusesBody(member: { readonly leaselessMs: number }): boolean {
+    if (!this.refusesUpdate(0, member)) return false
+    this.#refusedAt = this.#clock.now
+    return true
   }
 
   /** Records a refusal for `refusalProblem`, and returns the message of its error. */

@@ -1,5 +1,7 @@
 /** What waits and what is refused when calls need much memory, with and without a stall of Kafka. */
+import { IncomingMessage, ServerResponse } from 'node:http'
 import { syncBuiltinESMExports } from 'node:module'
+import { Socket } from 'node:net'
 import v8 from 'node:v8'
 import { beforeEach, expect, test, vi } from 'vitest'
 import { deferred } from '../../src/base/deferred.js'
@@ -285,6 +287,63 @@ test.each(['here', 'partition'] as const)(
     await until(() => member.fleet.health().isHealthy)
   },
 )
+
+/** A request whose body has not arrived. */
+function post({ fleet }: Awaited<ReturnType<typeof joined>>, bodyBytes: number) {
+  const head = { rawHeaders: ['Content-Length', `${bodyBytes}`], headers: { 'content-length': `${bodyBytes}` } }
+  const request = Object.assign(new IncomingMessage(new Socket()), { httpVersionMajor: 1, url: '/', ...head })
+  const response = new ServerResponse(request)
+  const outcome = fleet
+    .forward('e0', request, response)
+    .then((isHandled) => (isHandled ? response.statusCode : 'let in'))
+  return { request, response, outcome }
+}
+
+test.each([
+  [0.45, 100],
+  [0.55, 2 * fitting],
+])(
+  'with %s of the heap in use, forward lets in %s of 100 unread bodies, and the others later',
+  async (share, first) => {
+    const member = await joined('a')
+    await clock.settle(member.fleet.open('e0'))
+    heap.usedShare = share
+    let letIn = 0
+    const posts = range(100).map(() => post(member, size))
+    for (const { outcome } of posts) void outcome.then((one) => one === 'let in' && ++letIn)
+    await clock.advance(100)
+    expect(letIn).toBe(first)
+    expect(await clock.settle(post(member, 0).outcome)).toBe('let in')
+
+    posts[99]?.response.destroy().emit('close')
+    posts[0]?.request.emit('end')
+    posts[0]?.response.emit('close')
+    posts[1]?.response.emit('close')
+    await clock.advance(9_000)
+    expect(letIn).toBe(Math.min(100, first + 2))
+    await clock.advance(1_000)
+    expect(letIn).toBe(Math.max(first, 99))
+  },
+)
+
+test('forward refuses a request with a body before its handler runs, only in a stall that fills the heap', async () => {
+  heap.limit *= 100
+  const member = await joined('a', { client: { leaseMs: 30_000 } })
+  const handles = await clock.settle(Promise.all(range(120).map((at) => member.fleet.open(`e${at}`))))
+  const forward = (bodyBytes: number) => clock.settle(post(member, bodyBytes).outcome)
+  heap.usedShare = 0.55
+  delayCommits(4_000, 1)
+  const waiting = handles.map((handle) => handle.update((state) => ++state.balance))
+  await clock.advance(500)
+  expect(await forward(size)).toBe('let in')
+
+  await clock.advance(1_500)
+  expect([await forward(size), await forward(0)]).toEqual([503, 'let in'])
+  expect(member.fleet.health().problem).toEqual(stallProblem)
+  heap.usedShare = 0.45
+  expect(await forward(size)).toBe('let in')
+  expect(await kindsOf(waiting)).toEqual(['served'])
+})
 
 test.each([
   ['while commits wait', 2],

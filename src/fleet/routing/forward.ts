@@ -4,10 +4,11 @@ import { coordinationError, isCoordinationError } from '../../base/errors.js'
 import { handledResponses } from '../../base/handled-responses.js'
 import type { Runtime } from '../../base/runtime.js'
 import { type EntityName, type FleetName, parseEntityName } from '../../format/fleet/names.js'
+import type { BodyBudget } from './body-budget.js'
 import { extendKeepAlive } from './connections.js'
 import { type HttpExchange, isOver, reply, sentUrl, whenOver } from './exchange.js'
 import { type ForwardOptions, forwardSettingsOf } from './forward-options.js'
-import { changedHeaders } from './headers.js'
+import { changedHeaders, hasBody } from './headers.js'
 import { parsedBodyOf } from './parsed-body.js'
 import { type Outgoing, relay } from './relay.js'
 import type { Hop, Router } from './router.js'
@@ -26,9 +27,12 @@ export interface Forwarder {
   readonly router: Router
   readonly runtime: Runtime
   readonly tunnels: Tunnels
+  readonly bodies: BodyBudget
   readonly leaseMs: number
   /** Set until the warning was given, or `join` was called: a member's middleware runs on the owner too. */
   warnOfDroppedChanges: ((message: string) => void) | undefined
+  /** Whether Kafka stalls, and the waiting updates have filled this member's memory. Health reports such a refusal. */
+  refusesBody(): boolean
   /** Opens the entity, claiming it if unowned, and keeps it here until `close`. Undefined if not a fleet member. */
   hold(entity: EntityName): Promise<Hold | undefined>
 }
@@ -114,6 +118,15 @@ async function letIn(
   exchange: HttpExchange,
   passage: Forwarding,
 ): Promise<ForwardOutcome | undefined> {
+  if (hasBody(exchange.request)) {
+    // The handler would read the body into the heap before its update is refused.
+    if (forwarder.refusesBody()) {
+      replyUnserved(exchange, 'Kafka stalls, and too many updates wait for it')
+      return 'responded'
+    }
+    await forwarder.bodies.enter(exchange)
+    if (isOver(exchange)) return 'responded'
+  }
   try {
     const hold = await forwarder.hold(entity)
     if (hold === undefined) return undefined
