@@ -61,9 +61,12 @@ async function survives(row: Row, brokers: readonly string[]): Promise<void> {
   const stalled = stall && stallFor(proxy, stall).then(() => ask(caller, 'stop'))
   const [outcomes] = await Promise.all([ask<Outcomes>(caller, 'ask', { ...requests, gateway: address }), stalled, sent])
 
-  const { served = 0, overloaded = 0, 'gave up': gaveUp = 0, ...otherErrors } = outcomes
+  const { served = 0, overloaded = 0, 'gave up': gaveUp = 0, reset = 0, ...otherErrors } = outcomes
   expect(otherErrors).toEqual({})
-  expect(served + overloaded + gaveUp).toBeGreaterThanOrEqual(requests.loops)
+  // Linux queues at most 4,096 connections for a port, and resets some of the others before the gateway accepts them.
+  if (gateway !== undefined && reset > 0)
+    expect(await ask(gateway, 'arrivedOf', await ask<number[]>(caller, 'resets'))).toEqual([])
+  expect(served + overloaded + gaveUp + reset).toBeGreaterThanOrEqual(requests.loops)
   if (stall === undefined) expect(outcomes).toEqual({ served: requests.loops })
   const problems = [...capped, caller].flatMap(({ events }) => events.flatMap(({ problem }) => problem ?? []))
   if (overloaded > 0) expect(problems).toContainEqual(expect.stringMatching(/refus|overload/i))

@@ -6,7 +6,7 @@ import { kafkaAt } from '../../../support/kafkajs.js'
 import type { Deliveries } from '../rows.js'
 import { client, inputTopic, newClient, obey, secret, setup, Thing, watchHealth } from './shared.js'
 
-/** How many requests have ended in each way: `served`, `gave up`, `overloaded`, or with the text of another error. */
+/** How many requests have ended in each way: `served`, `gave up`, `overloaded`, `reset`, or with another error's text. */
 export type Outcomes = Record<string, number>
 
 const { entities, stateBytes, requests } = setup.row
@@ -22,6 +22,9 @@ const input = 'x'.repeat(requests.inputBytes)
 const body = Buffer.from(input)
 const agent = new Agent({ keepAlive: true })
 let isStopped = false
+let posted = 0
+/** The numbers of the requests whose new connections were reset. */
+const resets: number[] = []
 
 /** Calls `work` for each number below `count`, in so many loops at once. */
 async function inLoops(count: number, loops: number, work: (index: number) => Promise<unknown>): Promise<void> {
@@ -59,13 +62,19 @@ async function send({ kind, bodyBytes }: Deliveries): Promise<void> {
 
 function post(url: string, signal: AbortSignal | undefined): Promise<number> {
   return new Promise((resolve, reject) => {
-    const sent = request(url, { method: 'POST', agent, signal }, (response) => {
+    const number = ++posted
+    const sent = request(url, { method: 'POST', headers: { 'request-number': number }, agent, signal }, (response) => {
       const { statusCode } = response
       const failure = (said: string) =>
         Object.assign(new Error(`${statusCode} ${said}`), { overloaded: statusCode === 503 })
       text(response).then((said) => (statusCode === 200 ? resolve(Number(said)) : reject(failure(said))), reject)
     })
-    sent.on('error', reject).end(body)
+    const fail = (error: NodeJS.ErrnoException): void => {
+      const isReset = error.code === 'ECONNRESET' && !sent.reusedSocket && signal?.aborted !== true
+      if (isReset) resets.push(number)
+      reject(Object.assign(error, { isReset }))
+    }
+    sent.on('error', fail).end(body)
   })
 }
 
@@ -80,6 +89,7 @@ async function outcomeOf(loop: number, entity: string, gateway: string, timeoutM
     return length === input.length ? 'served' : `a wrong result: ${length}`
   } catch (error) {
     if (Object(error).overloaded === true) return 'overloaded'
+    if (Object(error).isReset === true) return 'reset'
     return signal?.aborted ? 'gave up' : String(error).replace(/\be\d+/g, 'ENTITY')
   }
 }
@@ -106,6 +116,7 @@ obey({
   fill,
   send,
   ask,
+  resets: () => resets,
   stop: () => (isStopped = true),
   tally: () => things.get('tally').tally(),
 })

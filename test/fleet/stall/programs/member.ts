@@ -33,7 +33,10 @@ const address = `http://${host}:${(server.address() as AddressInfo).port}`
 const served = process.argv[3] === 'gateway' ? undefined : await Thing.serve({ client, secret, address, listen: false })
 const things = served ?? Thing.connect({ client, secret })
 
+const arrived = new Set<unknown>()
+
 server.on('request', (request, response) => {
+  arrived.add(Number(request.headers['request-number']))
   if (served?.handler(request, response)) return
   respond(request, response).catch((error: unknown) => {
     response.writeHead(Object(error).overloaded === true ? 503 : 500).end(String(error))
@@ -59,5 +62,10 @@ function feed(): void {
 }
 
 watchHealth(things.fleet)
-obey({ feed, peaks: () => peaks, isHealthy: () => things.fleet.health().isHealthy })
+obey({
+  feed,
+  peaks: () => peaks,
+  isHealthy: () => things.fleet.health().isHealthy,
+  arrivedOf: (numbers: readonly number[]) => numbers.filter((number) => arrived.has(number)),
+})
 say('listening', { address })
