@@ -24,11 +24,15 @@ import { readLateMarkers } from '../late-markers.js'
 import type { LeaseAges, UndatedRole } from './lease-ages.js'
 import { readMissedRenewals } from './renewals.js'
 
-interface ObservedRole {
-  readonly log: CoordinationLog
+interface Evidence {
   readonly state: RoleState | undefined
   readonly lookup: TransactionLookup
   readonly transactionVersion: number
+}
+
+interface ObservedRole extends Evidence {
+  readonly log: CoordinationLog
+  readonly at: Instant
 }
 
 export interface KnownRole {
@@ -56,9 +60,8 @@ export async function describeRole(
   ages?: LeaseAges,
 ): Promise<LeadershipStatus> {
   const observed = await observe(services, role, deadline, tokenOf)
-  const known = { ...observed, at: instantOf(services.runtime) }
-  const endOf = await ages?.date(undatedOf(services, observed.log, [known]), deadline)
-  return statusOf(services, observed.log, role, { ...known, leaseEnd: endOf?.(known.state) })
+  const endOf = await ages?.date(undatedOf(services, observed.log, [observed]), deadline)
+  return statusOf(services, observed.log, role, { ...observed, leaseEnd: endOf?.(observed.state) })
 }
 
 /**
@@ -116,7 +119,7 @@ async function observeAll(
   }
   const instantFor = await readMissedRenewals(services.runtime, log, roles, readAt, deadline)
   const known = new Map<Role, KnownRole>()
-  const keep = (role: Role, one: KnownRole, at = instantFor(role)): unknown => known.set(role, { ...one, at })
+  const keep = (role: Role, one: KnownRole): unknown => known.set(role, { at: instantFor(role), ...one })
   const unexplained: Role[] = []
   for (const role of roles) {
     deadline.signal?.throwIfAborted()
@@ -128,7 +131,7 @@ async function observeAll(
     const state = log.stateOf(role)
     // The lookup may have made a tombstone count, so that the role was given up.
     if (state !== undefined && !holdsAnything(state)) continue
-    const observed = lookup === undefined ? undefined : { log, state, lookup, transactionVersion }
+    const observed = lookup === undefined ? undefined : { state, lookup, transactionVersion }
     const authority = observed === undefined ? 'unknown' : judge(observed, tokenOf(state))
     const isPlain = observed !== undefined && agrees(observed, authority)
     // An unexplained role is kept too, so that the list has the order of the log.
@@ -137,7 +140,7 @@ async function observeAll(
   }
   const observeAgain = async (role: Role): Promise<void> => {
     const one = await observe(services, role, deadline, tokenOf)
-    if (one.state === undefined || holdsAnything(one.state)) keep(role, one, instantOf(services.runtime))
+    if (one.state === undefined || holdsAnything(one.state)) keep(role, one)
     else known.delete(role)
   }
   // Together they share their requests. One by one, each would take round trips of its own.
@@ -227,7 +230,7 @@ async function observe(
 }
 
 /** Whether the log accounts for what the lookup shows. */
-function agrees({ state, lookup }: ObservedRole, authority: Authority): boolean {
+function agrees({ state, lookup }: Evidence, authority: Authority): boolean {
   if (authority === 'current') return true
   const lease = state?.lease
   // Without a lease in the log, an id that the coordinator knows may be the role's first leader, who came after the
@@ -246,14 +249,14 @@ async function observeOnce(services: Services, role: Role, deadline: Deadline): 
   await readLateMarkers(services, log, [role], deadline)
   const lookup = await services.lookups.lookUp(role, deadline)
   log.applyLookup(role, lookup)
-  await readMissedRenewals(services.runtime, log, [role], readAt, deadline)
-  const state = log.stateOf(role)
+  const instantFor = await readMissedRenewals(services.runtime, log, [role], readAt, deadline)
+  const [state, at] = [log.stateOf(role), instantFor(role)]
   // Not `vacant` before it is certain that the role lies in no other partition.
   if (lookup.found && state !== undefined && state.lease === undefined) await log.readElsewhere(deadline)
-  return { log, state, lookup, transactionVersion }
+  return { log, state, lookup, transactionVersion, at }
 }
 
-function judge({ state, lookup, transactionVersion }: ObservedRole, token: FencingToken | undefined): Authority {
+function judge({ state, lookup, transactionVersion }: Evidence, token: FencingToken | undefined): Authority {
   if (state === undefined || token === undefined) return 'unknown'
   return authorityOf(token, state, lookup, transactionVersion)
 }

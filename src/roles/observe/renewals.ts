@@ -26,8 +26,8 @@ export function endedSince(runtime: Runtime, log: CoordinationLog, roles: readon
 }
 
 /**
- * Reads those roles again whose leases have ended since `readAt`. Returns the instant of each role's status. That lies
- * before this reading unless a newer lease has arrived, because another role's lease may have ended during it.
+ * Reads those roles again whose leases have ended since `readAt`. Returns the instant of each role's status: the last
+ * one for which the role's reading can vouch.
  */
 export async function readMissedRenewals(
   runtime: Runtime,
@@ -38,13 +38,26 @@ export async function readMissedRenewals(
 ): Promise<(role: Role) => Instant> {
   const before = instantOf(runtime)
   const ended = endedSince(runtime, log, roles, readAt)
-  if (ended.length > 0) {
-    // A broker that does not respond must not fail a call that has its result.
-    const within = { ...deadline, expiresAt: (before.monotonic + deadline.expiresAt) / 2 }
-    await withinTime(runtime, log.readAllToEnd(ended, deadline), within).catch((error: unknown) => {
-      deadline.signal?.throwIfAborted()
-      if (isPermanent(error) || !isOperatingFailure(error)) throw error
-    })
+  const unread = new Set(ended.length === 0 || (await tryToRead(runtime, log, ended, deadline)) ? [] : ended)
+  return (role) => {
+    const receivedAt = log.stateOf(role)?.lease?.receivedAt ?? readAt
+    if (receivedAt > before.monotonic) return instantOf(runtime)
+    // Not now, because the lease may have ended while other roles were read.
+    if (!unread.has(role)) return before
+    const monotonic = Math.max(readAt, receivedAt)
+    return { monotonic, wall: Math.round(before.wall - (before.monotonic - monotonic)) }
   }
-  return (role) => ((log.stateOf(role)?.lease?.receivedAt ?? 0) > before.monotonic ? instantOf(runtime) : before)
+}
+
+/** It takes at most half of the remaining time, because a silent broker must not fail a call that has its result. */
+async function tryToRead(runtime: Runtime, log: CoordinationLog, roles: Role[], deadline: Deadline): Promise<boolean> {
+  const within = { ...deadline, expiresAt: (runtime.monotonicNow() + deadline.expiresAt) / 2 }
+  try {
+    await withinTime(runtime, log.readAllToEnd(roles, deadline), within)
+    return true
+  } catch (error) {
+    deadline.signal?.throwIfAborted()
+    if (isPermanent(error) || !isOperatingFailure(error)) throw error
+    return false
+  }
 }

@@ -93,4 +93,13 @@ describe('the second reading of a dead role', () => {
     cluster.rule({ times: always, when: ({ nodeId }) => hasLookedUp() && nodeId === 1 }, { do: 'drop' })
     expect(await clock.settle(call(client))).toBe('held')
   })
+
+  test('leaves describe the status of its first reading if the broker is silent', async () => {
+    const { client, hasLookedUp } = await observerOfTwoRoles(leaseMs)
+    cluster.rule({ times: always, when: ({ nodeId }) => hasLookedUp() && nodeId === 1 }, { do: 'drop' })
+    const calledAt = clock.wallNow()
+    const { state, observedAt } = await clock.settle(client.describe('dead'))
+    expect(state).not.toBe('expired')
+    expect(observedAt - calledAt).toBeLessThan(100)
+  })
 })
