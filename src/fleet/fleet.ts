@@ -88,7 +88,7 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
       router: new Router(this.#client, this.#source, placement, this.#participation.calls),
       runtime: this.#client.services.runtime,
       tunnels: new Tunnels(this.#client.services.runtime, this.#client.closing),
-      bodies: new BodyBudget(this.#client.services.runtime, this.#client.services.stall),
+      bodies: new BodyBudget(this.#client.services.runtime, this.#client.services.stall, this.#client.closing),
       leaseMs: this.#client.services.settings.policy.leaseMs,
       warnOfDroppedChanges: (message) => this.#client.services.diagnostics.alert({ fleet }, message),
       refusesBody: () => this.#participation.refusesBody(),

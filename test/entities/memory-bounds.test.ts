@@ -313,7 +313,7 @@ test.each([
     for (const { outcome } of posts) void outcome.then((one) => one === 'let in' && ++letIn)
     await clock.advance(100)
     expect(letIn).toBe(first)
-    expect(await clock.settle(post(member, 0).outcome)).toBe('let in')
+    expect(await clock.settle(post(member, 8_192).outcome)).toBe('let in')
 
     posts[99]?.response.destroy().emit('close')
     posts[0]?.request.emit('end')
@@ -325,6 +325,24 @@ test.each([
     expect(letIn).toBe(Math.max(first, 99))
   },
 )
+
+test.each([
+  ['the heap has room', 'let in'],
+  ['the client has closed', 503],
+])('a body that waits in forward goes on at once when %s', async (_, expected) => {
+  const member = await joined('a')
+  await clock.settle(member.fleet.open('e0'))
+  heap.usedShare = 0.55
+  const posts = range(2 * fitting + 1).map(() => post(member, size))
+  let outcome: unknown
+  void posts.at(-1)?.outcome.then((one) => (outcome = one))
+  await clock.advance(1_000)
+  expect(outcome).toBeUndefined()
+  if (expected === 503) await clock.settle(member.client.close())
+  else heap.usedShare = 0.1
+  await clock.advance(300)
+  expect(outcome).toBe(expected)
+})
 
 test('forward refuses a request with a body before its handler runs, only in a stall that fills the heap', async () => {
   heap.limit *= 100
