@@ -12,6 +12,8 @@ import type { Commands } from './member.js'
 const million = 1_000_000
 const perSend = 5_000
 const warmUpMessages = 10_000
+/** Fewer timers take less memory than the heap varies by itself, so a sample could be negative. */
+const leastTimers = 10_000
 const afterMs = 86_400_000
 const body = { amount: 1 }
 
@@ -88,7 +90,9 @@ export const timerMemoryMeasures: readonly Measure[] = [
     title: 'Heap and buffers in use for each pending timer',
     ...inBytes,
     subjects: [million / 10, million].map((timers) =>
-      rowOf(`${timers.toLocaleString('en')} timers`, (bench) => bytesOfTimer(bench, shrunk(bench, timers))),
+      rowOf(`${timers.toLocaleString('en')} timers`, (bench) =>
+        bytesOfTimer(bench, Math.max(leastTimers, shrunk(bench, timers))),
+      ),
     ),
   },
   {
