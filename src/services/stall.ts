@@ -41,6 +41,8 @@ export class Stall {
   #sharedSince = 0
   #progressAt = Number.NEGATIVE_INFINITY
   #refusedAt = Number.NEGATIVE_INFINITY
+  /** On the runtime's monotonic clock, because a body can expire without a stall. */
+  #bodyExpiredAt = Number.NEGATIVE_INFINITY
   /** How long Kafka has recently needed for progress, and when that was measured. */
   #usualMs = 0
   #usualAt = Number.NEGATIVE_INFINITY
@@ -60,6 +62,12 @@ export class Stall {
     const isOver = this.#progressAt >= this.#refusedAt || this.#clock.now - this.#refusedAt > problemMs
     if (isOver) return undefined
     return 'Kafka stalls, and the waiting calls have filled their memory, so further calls are refused as overloaded; check the brokers'
+  }
+
+  /** The problem for health after `recordExpiredBody`. It ends after `problemMs`. */
+  get bodyProblem(): string | undefined {
+    if (this.#runtime.monotonicNow() - this.#bodyExpiredAt > problemMs) return undefined
+    return 'request bodies fill the heap, so forward refuses some requests as overloaded; add members or memory'
   }
 
   /**
@@ -119,9 +127,12 @@ export class Stall {
     return stalledMs >= (bytes >= this.#heapBytes / 3 ? this.#urgentMs : stallMs)
   }
 
-  /** Whether waiting calls of this size leave the heap little room, with or without a stall. */
-  isHeapFilledBy(bytes: number): boolean {
-    return bytes >= this.#heapBytes / 8 && usedHeapShare() >= fullHeapShare
+  /**
+   * Whether waiting calls of this size leave the heap little room, with or without a stall. `comingBytes` is the part
+   * that is not in the heap yet.
+   */
+  isHeapFilledBy(bytes: number, comingBytes = 0): boolean {
+    return bytes >= this.#heapBytes / 8 && usedHeapShare() + comingBytes / this.#heapBytes >= fullHeapShare
   }
 
   /**
@@ -140,6 +151,11 @@ export class Stall {
     if (!this.refusesUpdate(0, member)) return false
     this.#refusedAt = this.#clock.now
     return true
+  }
+
+  /** Records that a request has waited too long for room for its body. */
+  recordExpiredBody(): void {
+    this.#bodyExpiredAt = this.#runtime.monotonicNow()
   }
 
   /** Records a refusal for `refusalProblem`, and returns the message of its error. */

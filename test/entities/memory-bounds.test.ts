@@ -288,9 +288,12 @@ test.each(['here', 'partition'] as const)(
   },
 )
 
-/** A request whose body has not arrived. */
-function post({ fleet }: Awaited<ReturnType<typeof joined>>, bodyBytes: number) {
-  const head = { rawHeaders: ['Content-Length', `${bodyBytes}`], headers: { 'content-length': `${bodyBytes}` } }
+type Member = Awaited<ReturnType<typeof joined>>
+
+/** A request whose body has not been read. */
+function post({ fleet }: Member, bodyBytes: number | 'chunked') {
+  const [name, value] = bodyBytes === 'chunked' ? ['transfer-encoding', bodyBytes] : ['content-length', `${bodyBytes}`]
+  const head = { rawHeaders: [name, value], headers: { [name]: value }, complete: true }
   const request = Object.assign(new IncomingMessage(new Socket()), { httpVersionMajor: 1, url: '/', ...head })
   const response = new ServerResponse(request)
   const outcome = fleet
@@ -299,49 +302,102 @@ function post({ fleet }: Awaited<ReturnType<typeof joined>>, bodyBytes: number) 
   return { request, response, outcome }
 }
 
-test.each([
-  [0.45, 100],
-  [0.55, 2 * fitting],
-])(
-  'with %s of the heap in use, forward lets in %s of 100 unread bodies, and the others later',
-  async (share, first) => {
-    const member = await joined('a')
-    await clock.settle(member.fleet.open('e0'))
-    heap.usedShare = share
-    let letIn = 0
-    const posts = range(100).map(() => post(member, size))
-    for (const { outcome } of posts) void outcome.then((one) => one === 'let in' && ++letIn)
-    await clock.advance(100)
-    expect(letIn).toBe(first)
-    expect(await clock.settle(post(member, 8_192).outcome)).toBe('let in')
+/** Sends requests to a member that owns their entity. The two functions first let the given time pass. */
+async function burst(usedShare: number, count: number, bodyBytes: number | 'chunked' = size) {
+  const member = await joined('a', { client: { leaseMs: 60_000 } })
+  await clock.settle(member.fleet.open('e0'))
+  heap.usedShare = usedShare
+  const posts = range(count).map(() => post(member, bodyBytes))
+  const outcomesAfter = async (ms: number): Promise<unknown[]> => {
+    await clock.advance(ms)
+    return await Promise.all(posts.map(({ outcome }) => Promise.race([outcome, Promise.resolve('waits')])))
+  }
+  const letInAfter = async (ms: number): Promise<number> =>
+    (await outcomesAfter(ms)).filter((outcome) => outcome === 'let in').length
+  return { member, posts, outcomesAfter, letInAfter }
+}
 
-    posts[99]?.response.destroy().emit('close')
-    posts[0]?.request.emit('end')
-    posts[0]?.response.emit('close')
-    posts[1]?.response.emit('close')
-    await clock.advance(9_000)
-    expect(letIn).toBe(Math.min(100, first + 2))
-    await clock.advance(1_000)
-    expect(letIn).toBe(Math.max(first, 99))
-  },
-)
+/** So many bodies fit into an eighth of the heap. */
+const room = 2 * fitting
+
+test.each([
+  [0.1, 100],
+  [0.45, room],
+  [0.55, room],
+])('with %s of the heap in use, forward lets in %s of 100 bodies at once', async (share, first) => {
+  const { member, letInAfter } = await burst(share, 100)
+  expect(await letInAfter(100)).toBe(first)
+  expect(await clock.settle(post(member, 8_192).outcome)).toBe('let in')
+})
+
+test('forward counts a body until its handler has responded, or for 5 s', async () => {
+  const { posts, letInAfter } = await burst(0.55, 100)
+  expect(await letInAfter(100)).toBe(room)
+  const [answered, left, unread] = posts
+  for (const one of [answered, left]) one?.request.emit('end')
+  left?.response.destroy().emit('close')
+  expect(await letInAfter(500)).toBe(room)
+
+  answered?.response.end().emit('close')
+  unread?.response.destroy().emit('close')
+  expect(await letInAfter(1)).toBe(room + 2)
+  left?.response.end()
+  expect(await letInAfter(250)).toBe(room + 3)
+  expect(await letInAfter(4_000)).toBe(room + 3)
+  expect(await letInAfter(500)).toBe(2 * room)
+})
+
+test.each([2 ** 30, 'chunked'] as const)('forward counts an unread body of %s bytes for a second', async (bytes) => {
+  const { letInAfter } = await burst(0.1, 5, bytes)
+  expect([await letInAfter(900), await letInAfter(500)]).toEqual([2, 4])
+})
+
+test('forward counts a chunked body by its length once it has been read', async () => {
+  const { posts, letInAfter } = await burst(0.55, 100, 'chunked')
+  for (const { request, outcome } of posts)
+    void outcome.then(() => {
+      Object.defineProperty(request.socket, 'bytesRead', { value: size })
+      request.emit('end')
+    })
+  expect(await letInAfter(100)).toBe(room)
+})
+
+test('after a garbage collection, forward lets in only as many bodies as fit into half of the heap', async () => {
+  const { letInAfter } = await burst(0.55, 8 * room)
+  expect(await letInAfter(100)).toBe(room)
+  heap.usedShare = 0.25
+  expect(await letInAfter(300)).toBe(2 * room)
+})
+
+test('forward refuses a body that has waited 30 s, and health says so', async () => {
+  const { member, outcomesAfter } = await burst(0.55, 8 * room)
+  expect((await outcomesAfter(29_000)).at(-1)).toBe('waits')
+  expect(member.fleet.health().isHealthy).toBe(true)
+  expect((await outcomesAfter(1_500)).at(-1)).toBe(503)
+  expect(member.fleet.health().problem).toContain('request bodies fill the heap')
+  await clock.advance(10_000)
+  expect(member.fleet.health().isHealthy).toBe(true)
+})
+
+test('forward refuses a body that has waited, if Kafka has begun to stall meanwhile', async () => {
+  const { member, outcomesAfter } = await burst(0.55, room + 1)
+  const handles = await clock.settle(Promise.all(range(120).map((at) => member.fleet.open(`e${at}`))))
+  expect((await outcomesAfter(0)).at(-1)).toBe('waits')
+  delayCommits(7_000, 1)
+  const updates = handles.map((handle) => handle.update((state) => ++state.balance))
+  expect((await outcomesAfter(5_500)).slice(-2)).toEqual(['let in', 503])
+  expect(await kindsOf(updates)).toEqual(['served'])
+})
 
 test.each([
   ['the heap has room', 'let in'],
   ['the client has closed', 503],
 ])('a body that waits in forward goes on at once when %s', async (_, expected) => {
-  const member = await joined('a')
-  await clock.settle(member.fleet.open('e0'))
-  heap.usedShare = 0.55
-  const posts = range(2 * fitting + 1).map(() => post(member, size))
-  let outcome: unknown
-  void posts.at(-1)?.outcome.then((one) => (outcome = one))
-  await clock.advance(1_000)
-  expect(outcome).toBeUndefined()
+  const { member, outcomesAfter } = await burst(0.55, room + 1)
+  expect((await outcomesAfter(1_000)).at(-1)).toBe('waits')
   if (expected === 503) await clock.settle(member.client.close())
   else heap.usedShare = 0.1
-  await clock.advance(300)
-  expect(outcome).toBe(expected)
+  expect((await outcomesAfter(300)).at(-1)).toBe(expected)
 })
 
 test('forward refuses a request with a body before its handler runs, only in a stall that fills the heap', async () => {

@@ -1,6 +1,6 @@
 /**
- * Limits the request bodies that a member's handlers read at the same time. After a stall, thousands of requests can
- * arrive together, and each half-read body lies on the heap. A request that waits here leaves its body in the socket.
+ * Limits the request bodies in a member's heap. Thousands of requests can arrive in one iteration of the event loop,
+ * and each body stays in the heap until its handler has responded. A request that waits here leaves its body unread.
  */
 import { whenAborted } from '../../base/linked-signal.js'
 import { takeFirst } from '../../base/maps.js'
@@ -8,21 +8,38 @@ import type { Runtime, Timer } from '../../base/runtime.js'
 import type { Stall } from '../../client/internals.js'
 import { type HttpExchange, isOver, whenOver } from './exchange.js'
 
-/** So small a body has usually left its socket with the headers, so a wait would save nothing. */
+/** A waiting request takes about as much memory itself, so a wait would save nothing. */
 const smallBodyBytes = 8 * 1024
-/** A larger body counts as this, because its handler probably streams it. So does a body of unknown length. */
+/** A larger body counts as this, because its handler probably streams it. So does an unread body of unknown length. */
 const largestBodyBytes = 1024 * 1024
-/** Then the request goes on without room, so that slow uploads cannot keep out all others. */
-const longestWaitMs = 10_000
-/** A garbage collection can make room too. */
+/** A body's age is counted in checks, so that it does not grow while the event loop is blocked. */
 const checkEveryMs = 250
+/** Then a body no longer counts, so that slow uploads and long polls cannot keep out all others. */
+const oldAge = 5_000 / checkEveryMs
+/** The same for an unread body that counts as `largestBodyBytes`. One that takes longer to read is a stream. */
+const streamAge = 1_000 / checkEveryMs
+const longestWaitMs = 30_000
+
+interface Body {
+  readonly exchange: HttpExchange
+  bytes: number
+  isRead: boolean
+  age: number
+}
+
+interface Waiter {
+  readonly expiresAt: number
+  end(outcome: 'admitted' | 'expired'): void
+}
 
 export class BodyBudget {
   readonly #runtime: Runtime
   readonly #stall: Stall
   readonly #closing: AbortSignal
-  readonly #waiting = new Set<() => void>()
-  #bytes = 0
+  readonly #counted = new Set<Body>()
+  readonly #waiting = new Set<Waiter>()
+  #readBytes = 0
+  #unreadBytes = 0
   #nextCheck: Timer | undefined
 
   constructor(runtime: Runtime, stall: Stall, closing: AbortSignal) {
@@ -31,58 +48,99 @@ export class BodyBudget {
     this.#closing = closing
   }
 
-  /** Counts the body until it has been read. Returns a promise if the request must wait for room first. */
-  enter(exchange: HttpExchange): Promise<void> | undefined {
-    const { complete, headers } = exchange.request
+  /** Counts the body. If it must wait for room first, returns a promise, which resolves with true if it has expired. */
+  enter(exchange: HttpExchange): Promise<boolean> | undefined {
+    const { readableEnded, headers } = exchange.request
     const bytes = Math.min(Number(headers['content-length']) || largestBodyBytes, largestBodyBytes)
-    if (complete || bytes <= smallBodyBytes || isOver(exchange) || this.#closing.aborted) return undefined
-    if (!this.#stall.isHeapFilledBy(this.#bytes)) return void this.#count(exchange, bytes)
+    if (readableEnded || bytes <= smallBodyBytes || isOver(exchange) || this.#closing.aborted) return undefined
+    if (this.#hasRoom) return void this.#count(exchange, bytes)
     return new Promise((resolve) => {
-      const endWait = (): void => {
-        timer.cancel()
+      const end = (outcome?: 'admitted' | 'expired'): void => {
         unlink()
-        this.#waiting.delete(admit)
+        this.#waiting.delete(waiter)
+        if (outcome === 'admitted' && !isOver(exchange)) this.#count(exchange, bytes)
+        if (outcome === 'expired') this.#stall.recordExpiredBody()
         this.#checkLater()
-        resolve()
+        resolve(outcome === 'expired')
       }
-      const admit = (): void => {
-        endWait()
-        if (!isOver(exchange)) this.#count(exchange, bytes)
-      }
-      const timer = this.#runtime.setTimer(longestWaitMs, admit)
-      const unlink = whenAborted(this.#closing, endWait)
-      this.#waiting.add(admit)
+      const leave = (): void => end()
+      const waiter = { expiresAt: this.#runtime.monotonicNow() + longestWaitMs, end }
+      const unlink = whenAborted(this.#closing, leave)
+      this.#waiting.add(waiter)
       this.#checkLater()
-      whenOver(exchange, endWait)
+      whenOver(exchange, leave)
     })
   }
 
+  get #hasRoom(): boolean {
+    return !this.#stall.isHeapFilledBy(this.#readBytes + this.#unreadBytes, this.#unreadBytes)
+  }
+
   #count(exchange: HttpExchange, bytes: number): void {
-    let counted = bytes
-    const free = (): void => {
-      this.#bytes -= counted
-      counted = 0
+    const { request, response } = exchange
+    const { socket } = request
+    const offset = socket.bytesRead - request.readableLength
+    const body = { exchange, bytes: 0, isRead: false, age: 0 }
+    this.#counted.add(body)
+    this.#weigh(body, bytes)
+    this.#checkLater()
+    request.once('end', () => {
+      const length = Number(request.headers['content-length']) || socket.bytesRead - offset || 0
+      this.#weigh(body, Math.min(length, bytes), true)
       this.#admitWaiting()
-    }
-    this.#bytes += counted
-    exchange.request.once('end', free)
-    whenOver(exchange, free)
+    })
+    whenOver(exchange, () => {
+      // If the caller has left, the handler still holds what it has read.
+      if (body.isRead && !response.writableEnded) return
+      this.#forget(body)
+      this.#admitWaiting()
+    })
+  }
+
+  #weigh(body: Body, bytes: number, isRead = body.isRead): void {
+    if (!this.#counted.has(body)) return
+    if (body.isRead) this.#readBytes -= body.bytes
+    else this.#unreadBytes -= body.bytes
+    if (isRead) this.#readBytes += bytes
+    else this.#unreadBytes += bytes
+    body.bytes = bytes
+    body.isRead = isRead
+  }
+
+  #forget(body: Body): void {
+    this.#weigh(body, 0)
+    this.#counted.delete(body)
   }
 
   #admitWaiting(): void {
-    while (this.#waiting.size > 0 && !this.#stall.isHeapFilledBy(this.#bytes)) takeFirst(this.#waiting)?.()
+    while (this.#waiting.size > 0 && this.#hasRoom) takeFirst(this.#waiting)?.end('admitted')
+    this.#checkLater()
+  }
+
+  /** A garbage collection can make room too. */
+  #check(): void {
+    for (const body of this.#counted) {
+      body.age += 1
+      if (body.age > oldAge || body.exchange.response.writableEnded || this.#closing.aborted) this.#forget(body)
+      else if (body.age > streamAge && !body.isRead && body.bytes === largestBodyBytes) this.#weigh(body, 0)
+    }
+    this.#admitWaiting()
+    const now = this.#runtime.monotonicNow()
+    for (const waiter of this.#waiting) {
+      if (waiter.expiresAt > now) return
+      waiter.end('expired')
+    }
   }
 
   #checkLater(): void {
-    if (this.#waiting.size === 0) {
+    if (this.#waiting.size + this.#counted.size === 0) {
       this.#nextCheck?.cancel()
       this.#nextCheck = undefined
       return
     }
     this.#nextCheck ??= this.#runtime.setTimer(checkEveryMs, () => {
       this.#nextCheck = undefined
-      this.#admitWaiting()
-      this.#checkLater()
+      this.#check()
     })
   }
 }

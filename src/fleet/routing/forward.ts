@@ -119,12 +119,12 @@ async function letIn(
   passage: Forwarding,
 ): Promise<ForwardOutcome | undefined> {
   if (hasBody(exchange.request)) {
-    // The handler would read the body into the heap before its update is refused.
-    if (forwarder.refusesBody()) {
-      replyUnserved(exchange, 'Kafka stalls, and too many updates wait for it')
-      return 'responded'
+    refuseInStall(forwarder, exchange)
+    const wait = forwarder.bodies.enter(exchange)
+    if (wait !== undefined) {
+      if (await wait) replyUnserved(exchange, "the bodies of other requests fill its owner's memory")
+      refuseInStall(forwarder, exchange)
     }
-    await forwarder.bodies.enter(exchange)
     if (isOver(exchange)) return 'responded'
   }
   try {
@@ -140,6 +140,12 @@ async function letIn(
     if (isCoordinationError(error) && passingCodes.has(error.code)) return undefined
     throw error
   }
+}
+
+/** The handler would read the body into the heap before its update is refused. */
+function refuseInStall(forwarder: Forwarder, exchange: HttpExchange): void {
+  if (isOver(exchange) || !forwarder.refusesBody()) return
+  replyUnserved(exchange, 'Kafka stalls, and too many updates wait for it')
 }
 
 function checkForChanges(forwarder: Forwarder, { request }: HttpExchange): void {

@@ -84,8 +84,17 @@ async function survives(row: Row, brokers: readonly string[]): Promise<void> {
   for (const { live } of peaks) expect(live).toBeLessThan(maxLiveBytes)
 }
 
+interface Processes {
+  readonly proxy: FrameProxy
+  readonly member: Child
+  readonly gateway: Child | undefined
+  readonly caller: Child
+  /** Of the gateway. */
+  readonly address: unknown
+}
+
 /** Only the member reaches Kafka through the proxy, so the others go on sending in a stall. */
-async function startProcesses(row: Row, brokers: readonly string[]) {
+export async function startProcesses(row: Row, brokers: readonly string[]): Promise<Processes> {
   if (isOfLastRelease) await buildOlder(lastRelease)
   const library = pathToFileURL(projectPath('build', isOfLastRelease ? olderPath(lastRelease, 'src') : 'src')).href
   const name = freshName('stall')
