@@ -231,7 +231,8 @@ export class Fleet<State = undefined, Stored = never, Body = unknown> implements
   async fetch(entity: string, path: string, init: RequestInit = noOptions): Promise<Response> {
     checkOptionsOf.fetch(init, this.#client.services.diagnostics)
     const { fleet, router } = this.#forwarder
-    return await fetchFromOwner(router, parseEntityName(fleet, entity), path, init)
+    const isFromMember = this.#participation.parts !== undefined
+    return await fetchFromOwner(router, parseEntityName(fleet, entity), path, init, isFromMember)
   }
 
   /**

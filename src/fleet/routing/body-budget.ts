@@ -7,11 +7,14 @@ import { takeFirst } from '../../base/maps.js'
 import type { Runtime, Timer } from '../../base/runtime.js'
 import type { Stall } from '../../client/internals.js'
 import { type HttpExchange, isOver, whenOver } from './exchange.js'
+import { fromMemberField } from './trail.js'
 
 /** A waiting request takes about as much memory itself, so a wait would save nothing. */
 const smallBodyBytes = 8 * 1024
 /** A larger body counts as this, because its handler probably streams it. So does an unread body of unknown length. */
 const largestBodyBytes = 1024 * 1024
+/** Node reads this much from a socket at a time. The read that brings a request's headers can bring its body too. */
+const socketReadBytes = 64 * 1024
 /** A body's age is counted in checks, so that it does not grow while the event loop is blocked. */
 const checkEveryMs = 250
 /** Then a body no longer counts, so that slow uploads and long polls cannot keep out all others. */
@@ -53,7 +56,7 @@ export class BodyBudget {
     const { readableEnded, headers } = exchange.request
     const bytes = Math.min(Number(headers['content-length']) || largestBodyBytes, largestBodyBytes)
     if (readableEnded || bytes <= smallBodyBytes || isOver(exchange) || this.#closing.aborted) return undefined
-    if (this.#hasRoom) return void this.#count(exchange, bytes)
+    if (this.#hasRoom || headers[fromMemberField] !== undefined) return void this.#count(exchange, bytes)
     return new Promise((resolve) => {
       const end = (outcome?: 'admitted' | 'expired'): void => {
         unlink()
@@ -79,7 +82,7 @@ export class BodyBudget {
   #count(exchange: HttpExchange, bytes: number): void {
     const { request, response } = exchange
     const { socket } = request
-    const offset = socket.bytesRead - request.readableLength
+    const offset = Math.max(0, socket.bytesRead - request.readableLength - socketReadBytes)
     const body = { exchange, bytes: 0, isRead: false, age: 0 }
     this.#counted.add(body)
     this.#weigh(body, bytes)
