@@ -6,6 +6,9 @@ import kafkajs, { type Admin, type ITopicConfig, type Kafka } from 'kafkajs'
 import { kafkaAt } from './kafkajs.js'
 import { WireConnection, WireWriter } from './wire.js'
 
+const noError = 0
+const unknownTopic = 3
+
 /** Makes the topics unless they exist, and resolves when each broker names a leader for each of their partitions. */
 export function makeTopics(bootstrap: readonly string[], topics: readonly ITopicConfig[]): Promise<void> {
   return create(bootstrap, topics, { mayExist: true })
@@ -39,7 +42,7 @@ async function create(
   } finally {
     await admin.disconnect()
   }
-  for (const broker of bootstrap) for (const { topic } of topics) await untilKnown(broker, topic)
+  for (const broker of bootstrap) for (const { topic } of topics) await untilCodes(broker, topic, noError)
 }
 
 export async function deleteTopics(bootstrap: readonly string[], topics: readonly string[]): Promise<void> {
@@ -49,6 +52,11 @@ export async function deleteTopics(bootstrap: readonly string[], topics: readonl
   } finally {
     await admin.disconnect()
   }
+}
+
+/** Resolves when no broker knows the topics. The controller responds to a deletion before the brokers know of it. */
+export async function untilDeleted(bootstrap: readonly string[], topics: readonly string[]): Promise<void> {
+  for (const broker of bootstrap) for (const topic of topics) await untilCodes(broker, topic, unknownTopic)
 }
 
 /** Changes these settings of the topics, and keeps their others. */
@@ -88,8 +96,8 @@ export async function endsOf(admin: Admin, topic: string): Promise<readonly numb
   }
 }
 
-/** Resolves when the broker names a leader for each partition of the topic. */
-async function untilKnown(broker: string, topic: string): Promise<void> {
+/** Resolves when the broker's metadata has this error code for the topic, and for each of its partitions. */
+async function untilCodes(broker: string, topic: string, wanted: number): Promise<void> {
   const connection = await WireConnection.open(broker)
   try {
     const mayCreate = false
@@ -121,7 +129,7 @@ async function untilKnown(broker: string, topic: string): Promise<void> {
           }),
         ]
       })
-      if (codes.flat().every((code) => code === 0)) return
+      if (codes.flat().every((code) => code === wanted)) return
       await delay(5)
     }
   } finally {

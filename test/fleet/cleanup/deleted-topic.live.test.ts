@@ -7,7 +7,7 @@ import { startFrameProxy } from '../../support/frame-proxy.js'
 import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { kinds } from '../../support/kinds.js'
-import { deleteTopics } from '../../support/topics.js'
+import { deleteTopics, untilDeleted } from '../../support/topics.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 
 for (const { name, kind } of kinds()) {
@@ -46,7 +46,9 @@ for (const { name, kind } of kinds()) {
           proxy.rule({ api: 'Fetch', ...always }, { do: 'hold' }),
           proxy.rule({ api: 'Metadata', ...always }, { do: 'hold' }),
         ]
-        await deleteTopics(brokers, [fleetTopic(topic), ...(isWithCoordination ? [topic] : [])])
+        const deleted = [fleetTopic(topic), ...(isWithCoordination ? [topic] : [])]
+        await deleteTopics(brokers, deleted)
+        await untilDeleted(brokers, deleted)
         expect(await increment(old)).toBe(2)
 
         const next = await counterAt(brokers, 'next')
