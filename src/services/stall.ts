@@ -41,7 +41,7 @@ export class Stall {
   #sharedSince = 0
   #progressAt = Number.NEGATIVE_INFINITY
   #refusedAt = Number.NEGATIVE_INFINITY
-  /** On the runtime's monotonic clock, because a body can expire without a stall. */
+  /** When a body's wait last expired. On the runtime's monotonic clock, because that can happen without a stall. */
   #bodyExpiredAt = Number.NEGATIVE_INFINITY
   /** How long Kafka has recently needed for progress, and when that was measured. */
   #usualMs = 0

@@ -9,7 +9,7 @@ import type { Stall } from '../../client/internals.js'
 import { type HttpExchange, isOver, whenOver } from './exchange.js'
 import { fromMemberField } from './trail.js'
 
-/** A waiting request takes about as much memory itself, so a wait would save nothing. */
+/** A body up to this size never waits, because a waiting request takes about as much memory itself. */
 const smallBodyBytes = 8 * 1024
 /** A larger body counts as this, because its handler probably streams it. So does an unread body of unknown length. */
 const largestBodyBytes = 1024 * 1024
@@ -17,9 +17,9 @@ const largestBodyBytes = 1024 * 1024
 const socketReadBytes = 64 * 1024
 /** A body's age is counted in checks, so that it does not grow while the event loop is blocked. */
 const checkEveryMs = 250
-/** Then a body no longer counts, so that slow uploads and long polls cannot keep out all others. */
+/** A body older than this no longer counts, so that slow uploads and long polls cannot keep out all others. */
 const oldAge = 5_000 / checkEveryMs
-/** The same for an unread body that counts as `largestBodyBytes`. One that takes longer to read is a stream. */
+/** A body of `largestBodyBytes` that is still unread at this age is a stream, and does not count until it is read. */
 const streamAge = 1_000 / checkEveryMs
 const longestWaitMs = 30_000
 
@@ -120,7 +120,7 @@ export class BodyBudget {
     this.#checkLater()
   }
 
-  /** A garbage collection can make room too. */
+  /** Ages the bodies, and admits or expires waiters. A garbage collection can make room without any event. */
   #check(): void {
     for (const body of this.#counted) {
       body.age += 1

@@ -10,7 +10,7 @@ import { driven, gateway, nextRequest, ownerAndOther, type Pod } from './http-me
 
 useCluster(withOrders)
 
-/** It arrives in the same read as its headers. */
+/** This body is small enough to arrive in the same socket read as its request's headers. */
 const body = 'x'.repeat(20_000)
 const fitting = 3
 const declared = `Content-Length: ${body.length}\r\n\r\n${body}`
@@ -43,7 +43,7 @@ async function fill(owner: Pod, framedBody: string): Promise<void> {
   }
 }
 
-/** Call it when a request is on its way. */
+/** Whether the owner lets in the next request, or makes it wait. Call it just after sending that request. */
 async function outcomeAt(owner: Pod): Promise<string> {
   const letIn = nextRequest(owner).then(() => 'let in')
   await once(owner.server, 'request')

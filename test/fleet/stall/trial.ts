@@ -89,7 +89,7 @@ interface Processes {
   readonly member: Child
   readonly gateway: Child | undefined
   readonly caller: Child
-  /** Of the gateway. */
+  /** The gateway's address. */
   readonly address: unknown
 }
 
