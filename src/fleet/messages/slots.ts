@@ -191,7 +191,10 @@ export class Slots implements SearchedFleet {
   trackWriting(holder: SlotHolder, methodMs: number): void {
     holder.isReceiving = false
     this.#endCalling(holder, methodMs)
-    if (this.#running.delete(holder)) inNoCallersContext(() => this.grant())
+    if (!this.#running.delete(holder)) return
+    // A slow holder never expires again, so the copies of its write are counted at once.
+    if (this.#slow.has(holder)) this.hold(holder, copiesInWrite * holder.heldBytes)
+    inNoCallersContext(() => this.grant())
   }
 
   /** Frees the holder's slot. */

@@ -14,6 +14,7 @@ const patient = { timeout: 180_000 }
 const MiB = 1024 * 1024
 const large = 'x'.repeat(500_000)
 const names = (count: number): string[] => Array.from({ length: count }, (_, n) => `e${n}`)
+const pause = (ms: number): Promise<void> => new Promise((resolve) => clock.setTimer(ms, resolve))
 const isLookup = ({ request }: ArrivedRequest): boolean =>
   request.api === 'Fetch' && request.maxWaitMs === 0 && request.topics.some(({ topic }) => topic === stateTopic)
 
@@ -81,6 +82,50 @@ describe('while commits stall, timers take a bounded number of bytes', () => {
     await expectBoundAfterSmallStates(a, () => calls)
   })
 
+  test('in the states that arrive after their entities have given up their slots', patient, async () => {
+    let calls = 0
+    const a = await successorWith(names(250), large, (state, body, turn) => {
+      if (body !== 'small') calls += 1
+      note(state, body, turn)
+    })
+    await receiveSmall(a)
+    await setTimers(a, names(250), 'large', 1_000)
+    const { newest } = StateStore.prototype
+    const gate = deferred<void>()
+    using _ = vi.spyOn(StateStore.prototype, 'newest').mockImplementation(async function (this: StateStore, ...given) {
+      await gate.promise
+      return await newest.apply(this, given)
+    })
+    const stall = cluster.rule({ api: 'Produce', times: 1_000 }, { do: 'delay', ms: 9_000 })
+    await clock.advance(3_000)
+    gate.resolve()
+    await clock.advance(5_000)
+    expect(calls).toBeGreaterThan(0)
+    // Each has its old and its new state on the heap.
+    expect(2 * calls * large.length).toBeLessThan(112 * MiB)
+    stall.remove()
+    await until(() => values().length >= 450, 120_000)
+    expect(new Set(values()).size).toBe(values().length)
+  })
+
+  test('in the states of methods that take over a second', patient, async () => {
+    let calls = 0
+    const receive: Receive = async (state, body, turn) => {
+      calls += 1
+      await pause(1_100)
+      note(state, body, turn)
+    }
+    const a = await receiving('a', { receive, initial: () => ({ balance: 0, more: large }) })
+    await setTimers(a, names(250), 'due', 1_000)
+    const stall = cluster.rule({ api: 'Produce', times: 1_000 }, { do: 'delay', ms: 9_000 })
+    await clock.advance(8_000)
+    // The slots of 32 MiB fill a second time before the first methods return, but not a third time.
+    expect(calls * large.length).toBeLessThan(2.5 * 32 * MiB)
+    stall.remove()
+    await until(() => values().length >= 250, 120_000)
+    expect(new Set(values()).size).toBe(values().length)
+  })
+
   test('in the states that they find, and health names Kafka', patient, async () => {
     let calls = 0
     const receive: Receive = (state, body, turn) => {
@@ -131,6 +176,24 @@ describe('while loads stall', () => {
     gate.resolve()
     await until(() => values().length === 3_300, 10_000)
   })
+})
+
+test('a state that arrives late counts only once while its method runs, so health stays good', patient, async () => {
+  const methods = deferred<void>()
+  let calls = 0
+  const a = await successorWith(names(100), large, () => {
+    calls += 1
+    return methods.promise
+  })
+  await setTimers(a, names(100), 'due', 1_000)
+  const { newest } = StateStore.prototype
+  using _ = vi.spyOn(StateStore.prototype, 'newest').mockImplementation(async function (this: StateStore, ...given) {
+    await pause(1_200)
+    return await newest.apply(this, given)
+  })
+  await until(() => calls === 100, 20_000)
+  expect(a.fleet.health().problem).toBeUndefined()
+  methods.resolve()
 })
 
 test('messages that wait behind slow updates do not hold up their partition', async () => {
