@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
 import { StateStore } from '../../../src/fleet/durable/store/state-store.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
-import { clock, cluster, until, useCluster, values, withOrders } from '../../support/memory.js'
+import { clock, cluster, pause, until, useCluster, values, withOrders } from '../../support/memory.js'
 import { type Pod, stateTopic } from '../durable/wallets.js'
 import { add, namesIn, partitions } from '../partitions/pods.js'
 import { note, type Receive, receiving, sender } from './inboxes.js'
@@ -14,7 +14,6 @@ const patient = { timeout: 180_000 }
 const MiB = 1024 * 1024
 const large = 'x'.repeat(500_000)
 const names = (count: number): string[] => Array.from({ length: count }, (_, n) => `e${n}`)
-const pause = (ms: number): Promise<void> => new Promise((resolve) => clock.setTimer(ms, resolve))
 const isLookup = ({ request }: ArrivedRequest): boolean =>
   request.api === 'Fetch' && request.maxWaitMs === 0 && request.topics.some(({ topic }) => topic === stateTopic)
 
@@ -29,6 +28,15 @@ async function successorWith(entities: readonly string[], more = '', receive: Re
   await clock.settle(Promise.all(entities.map((name) => add(first, name, 1))))
   await clock.settle(first.client.close())
   return await receiving('a', { cacheBytes: 0, receive })
+}
+
+/** Each load first awaits what `delayOf` returns for its partition. */
+function delayLoads(delayOf: (partition: number) => Promise<void> | undefined): Disposable {
+  const { newest } = StateStore.prototype
+  return vi.spyOn(StateStore.prototype, 'newest').mockImplementation(async function (this: StateStore, ...given) {
+    await delayOf(given[0])
+    return await newest.apply(this, given)
+  })
 }
 
 /** The member then expects small states. */
@@ -90,12 +98,8 @@ describe('while commits stall, timers take a bounded number of bytes', () => {
     })
     await receiveSmall(a)
     await setTimers(a, names(250), 'large', 1_000)
-    const { newest } = StateStore.prototype
     const gate = deferred<void>()
-    using _ = vi.spyOn(StateStore.prototype, 'newest').mockImplementation(async function (this: StateStore, ...given) {
-      await gate.promise
-      return await newest.apply(this, given)
-    })
+    using _ = delayLoads(() => gate.promise)
     const stall = cluster.rule({ api: 'Produce', times: 1_000 }, { do: 'delay', ms: 9_000 })
     await clock.advance(3_000)
     gate.resolve()
@@ -165,12 +169,8 @@ describe('while loads stall', () => {
     const a = await successorWith([])
     await setTimers(a, stalled, 'stalled', 1_000)
     await setTimers(a, sound, 'sound', 4_000)
-    const { newest } = StateStore.prototype
     const gate = deferred<void>()
-    using _ = vi.spyOn(StateStore.prototype, 'newest').mockImplementation(async function (this: StateStore, ...given) {
-      if (given[0] === 1) await gate.promise
-      return await newest.apply(this, given)
-    })
+    using _ = delayLoads((partition) => (partition === 1 ? gate.promise : undefined))
     await clock.advance(4_900)
     expect(values().toSorted()).toEqual(sound.map((name) => `${name}:sound`).toSorted())
     gate.resolve()
@@ -186,11 +186,7 @@ test('a state that arrives late counts only once while its method runs, so healt
     return methods.promise
   })
   await setTimers(a, names(100), 'due', 1_000)
-  const { newest } = StateStore.prototype
-  using _ = vi.spyOn(StateStore.prototype, 'newest').mockImplementation(async function (this: StateStore, ...given) {
-    await pause(1_200)
-    return await newest.apply(this, given)
-  })
+  using _ = delayLoads(() => pause(1_200))
   await until(() => calls === 100, 20_000)
   expect(a.fleet.health().problem).toBeUndefined()
   methods.resolve()
