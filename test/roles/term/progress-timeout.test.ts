@@ -132,6 +132,32 @@ describe('the clock', () => {
     expect(times.abortedAfter).toBeLessThan(ms + 150)
   })
 
+  const aborted = (): AbortSignal => {
+    const controller = new AbortController()
+    cluster.rule({ api: 'ListOffsets', times: 1 }, { do: 'delay', ms: 1_000 })
+    void pause(500).then(() => controller.abort())
+    return controller.signal
+  }
+  const broken = (): never => JSON.parse('')
+  test.each<[string, (leadership: Leadership) => Promise<unknown>]>([
+    ['a table of a missing topic', (l) => l.table('missing')],
+    ['a table that is aborted', (l) => l.table('a', { signal: aborted() })],
+    ['a loop over a missing topic', (l) => loop(l, 'missing')],
+    ['a loop that is aborted', (l) => l.read('b', { from: 'earliest', signal: aborted() }).next()],
+    ['a loop whose handler throws', (l) => loop(l, 'a', broken)],
+  ])('runs again after the failure of %s', async (_, fail) => {
+    append('a')
+    const caught = deferred<number>()
+    const { first, times } = await leader(async (leadership) => {
+      await fail(leadership).catch(() => caught.resolve(clock.monotonicNow()))
+      await never()
+    })
+    const failedAfter = (await clock.settle(caught.promise)) - times.began
+    await clock.advance(60_000)
+    expect(first.signal.reason).toMatchObject(isTimeout)
+    expect(times.abortedAfter).toBeLessThan(failedAfter + timeoutMs + 150)
+  })
+
   test('lets waiting I/O run each time that the event loop has stood still', async () => {
     const { first, process } = await leader(async (leadership) => {
       while (!leadership.signal.aborted) {
