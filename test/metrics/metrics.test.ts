@@ -351,6 +351,35 @@ describe('the label of roles', () => {
     await clock.settle(Promise.all([client.acquire('job-1'), client.acquire('job-2')]))
     expect(await scrape(registry)).toMatchObject({ [`mandate_held{role="${label}"}`]: 2 })
   })
+
+  test('applies roleLabel in every metric that has a role', async () => {
+    const labelled = (id: string, kafka?: ClientOptions['kafka']) => member(id, { roleLabel: () => 'job' }, kafka)
+    const link = cluster.link()
+    const first = await clock.settle(labelled('a').acquire('job-1'))
+    const second = labelled('b', link).acquire('job-1')
+    await clock.settle(first.send(record('1')))
+    await clock.advance(500)
+    const before = await scrape(registry)
+    await clock.settle(Promise.all([first.resign(), second]))
+    const client = labelled('c')
+    const third = client.acquire('job-1')
+    await clock.advance(3_000)
+    link.silence()
+    await clock.settle(third)
+    await clock.advance(10_000)
+    await failure(client.lead('job-2', () => Promise.reject(new Error('Broken'))))
+    let runs = 0
+    void client.schedule('job-3', '* * * * * *', () => (runs++ === 0 ? pause(1) : new Promise(() => {})))
+    await clock.advance(30_000)
+
+    const withRole = registry.getMetricsAsArray().filter((one) => Reflect.get(one, 'labelNames').includes('role'))
+    const series = [before, await scrape(registry)].flatMap(Object.entries).filter(([name]) => name.includes('role='))
+    expect(series.filter(([name]) => !name.includes('role="job"'))).toEqual([])
+    // A metric that this test leaves at 0 could still ignore the label.
+    const isRaised = (metric: string) => series.some(([name, value]) => name.startsWith(metric) && value > 0)
+    expect(withRole.length).toBeGreaterThan(10)
+    expect(withRole.map(({ name }) => name).filter((name) => !isRaised(name))).toEqual([])
+  })
 })
 
 describe('a registry', () => {
