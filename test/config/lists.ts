@@ -42,6 +42,7 @@ export const gate: readonly string[] = [
   'test/fleet/routing/relay.process.test.ts',
   'test/fleet/routing/routes.process.test.ts',
   'test/fleet/routing/upgrade.process.test.ts',
+  'test/fleet/routing/ipv6.process.test.ts',
   // The election on real Kafka.
   'test/system/terms/succession.live.test.ts',
   'test/system/terms/epochs.live.test.ts',

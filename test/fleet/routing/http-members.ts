@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import type { IncomingMessage, RequestOptions, Server, ServerResponse } from 'node:http'
 import { createServer, request } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import { type AddressInfo, isIPv6 } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { onTestFinished } from 'vitest'
@@ -30,11 +30,15 @@ export interface Pod {
 
 type PodOptions = Partial<FleetOptions<undefined>> & {
   readonly redirect?: boolean
+  readonly host?: string
   readonly headersOf?: (request: IncomingMessage) => ForwardOptions['headers']
 }
 
 /** A process that has not joined. The first part of a request's path is its entity. */
-export async function gateway(memberId: string, { redirect, headersOf, ...options }: PodOptions = {}): Promise<Pod> {
+export async function gateway(
+  memberId: string,
+  { redirect, host, headersOf, ...options }: PodOptions = {},
+): Promise<Pod> {
   const entityOf = ({ url = '' }: IncomingMessage): string => decodeURIComponent(url.split(/[/?]/)[1] ?? '')
   const server = createServer((incoming, response) => {
     pod.seen.push(incoming)
@@ -43,7 +47,7 @@ export async function gateway(memberId: string, { redirect, headersOf, ...option
       .then((isAnswered) => isAnswered || pod.serve(incoming, response))
       .catch((error: unknown) => response.writeHead(500).end(String(error)))
   })
-  const address = await listen(server)
+  const address = await listen(server, host)
   const link = cluster.link()
   const { client, warnings } = watchedClient({ kafka: link, memberId })
   const fleet = new Fleet({ client, name: 'tenants', address, idleMs: 3_600_000, ...options })
@@ -70,13 +74,12 @@ export async function ownerAndOther(options: PodOptions = {}): Promise<{ owner: 
   return { owner, other: await member('other', options) }
 }
 
-export async function listen(server: Server): Promise<string> {
+export async function listen(server: Server, host = ownLoopback()): Promise<string> {
   // On a busy machine a request could cross with the end of its idle connection.
   server.keepAliveTimeout = 0
-  const host = ownLoopback()
   await once(server.listen(0, host), 'listening')
   onTestFinished(() => stopListening(server))
-  return `http://${host}:${(server.address() as AddressInfo).port}`
+  return `http://${isIPv6(host) ? `[${host}]` : host}:${(server.address() as AddressInfo).port}`
 }
 
 export function stopListening(server: Server): void {
