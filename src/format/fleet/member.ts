@@ -77,7 +77,7 @@ export interface MemberRow {
 }
 
 export interface CallAccess {
-  /** Set if the member takes several calls in one request. */
+  /** Every member must set it, because some callers send no batch without it. Old records lack this field. */
   readonly takesBatches?: true
   /** The name of the member's host, if the member listens only on loopback. */
   readonly host?: string | undefined
