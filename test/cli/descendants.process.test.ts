@@ -13,7 +13,7 @@ import { eventually } from '../support/eventually.js'
 import { freshName } from '../support/kafka-suites.js'
 import { monotonicNow } from '../support/live-member.js'
 import { isAlive, mandate, program } from './mandate.js'
-import { nextOf, python, startWrapped, storyOf, untilGone, type WrappedOptions } from './wrapped.js'
+import { nextOf, python, startWrapped, storyOf, untilGone, untilSeen, type WrappedOptions } from './wrapped.js'
 
 const folder = mkdtempSync(join(tmpdir(), 'mandate-descendants-'))
 let broker: DevBroker
@@ -168,19 +168,6 @@ const leftoversOf = (run: Child): readonly number[] =>
 
 async function expectNamed(run: Child, ...pids: readonly (number | undefined)[]): Promise<void> {
   await eventually(() => expect(new Set(leftoversOf(run))).toEqual(new Set(pids)))
-}
-
-/**
- * Resolves when `run` has seen the processes that run now. The script must begin with `$WORKER first &`. The next look
- * finds a change when that worker has gone, and `run` then writes a line to its watchdog.
- */
-async function untilSeen(run: Child): Promise<void> {
-  const [first = 0] = await pidsOf(run, 'first')
-  const watchdog = processTable([]).rows.find(({ pid, parent, session }) => parent === run.pid && session === pid)
-  const bytesRead = (): string | undefined => readFileSync(`/proc/${watchdog?.pid}/io`, 'utf8').split('\n')[0]
-  const before = bytesRead()
-  process.kill(first, 'SIGKILL')
-  await eventually(() => bytesRead() !== before)
 }
 
 describe('a command that dies of a signal', () => {

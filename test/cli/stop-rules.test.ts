@@ -14,7 +14,14 @@ import {
 
 const [init, shell, run, command] = [1, 2, 3, 4]
 const times = { lateAt: 50, killAt: 100 }
-const atStart: Family = { session: shell, group: run, commandId: `${command} 0`, since: command, relatives: [] }
+const atStart: Family = {
+  session: shell,
+  group: run,
+  leadsGroup: false,
+  commandId: `${command} 0`,
+  since: command,
+  relatives: [],
+}
 
 interface Row extends ProcessRow {
   readonly hasCommandVariables: boolean

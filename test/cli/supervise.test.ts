@@ -5,7 +5,6 @@ import { Readable } from 'node:stream'
 import { describe, expect, test, vi } from 'vitest'
 import type { ExitStatus } from '../../src/cli/exit-codes.js'
 import { Command } from '../../src/cli/run/command.js'
-import { decodeOrders, encodeOrders } from '../../src/cli/run/orders.js'
 import { newestPid, processTable } from '../../src/cli/run/process-table.js'
 import { supervise } from '../../src/cli/run/supervise.js'
 import { fakeLeadership } from '../../src/testing/index.js'
@@ -208,9 +207,9 @@ test('the command has the variables of its term and its run, by which the watchd
   const { command } = start('any signal')
   vi.unstubAllEnvs()
   expect(command.options).toMatchObject({ stdio: 'inherit', env: { ...own, PATH: process.env.PATH } })
-  const marks = Object.entries(own).map(([name, value]) => `${name}=${value}`)
+  const commandVariables = Object.entries(own).map(([name, value]) => `${name}=${value}`)
   const family = { group: 7, session: 8, leadsGroup: false, relatives: [] }
-  expect(JSON.parse(ordersSoFar()[0] ?? '').state).toEqual({ marks, family })
+  expect(JSON.parse(ordersSoFar()[0] ?? '').stop).toEqual({ commandVariables, family })
 })
 
 test.each(['SIGINT', 'SIGQUIT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const)(
@@ -367,14 +366,12 @@ test.each([
   expect(printed).toEqual(runs ? [expect.stringContaining('its mandate run has died')] : [])
 })
 
-test('the orders of the watchdog keep the fields of 1.1.0', () => {
-  const relative = { id: '5 0', pid: 5, parent: 4, group: 7 }
-  const family = { session: 8, group: 7, relatives: [{ ...relative, term: 'sent' }] }
-  const written = { state: { marks: ['MANDATE_TERM=7'], family }, graceMs: 5 }
-  const orders = decodeOrders(JSON.stringify(written))
-  expect(orders.state.commandVariables).toEqual(['MANDATE_TERM=7'])
-  expect(orders.state.family.relatives).toEqual([{ ...relative, sigterm: 'sent' }])
-  expect(JSON.parse(encodeOrders(orders))).toEqual(written)
+test.each([undefined, '99.0.0'])('the watchdog leaves orders of the version %s to its shell', async (version) => {
+  const { command } = start('SIGKILL')
+  const input = Readable.from([JSON.stringify({ ...JSON.parse(ordersSoFar().at(-1) ?? ''), version })])
+  vi.spyOn(process, 'stdin', 'get').mockReturnValue(input as typeof process.stdin)
+  await import(`${projectPath('src/cli/run/watchdog-main.ts')}?${version?.length}`)
+  expect([command.got, printed, exits]).toEqual([[], [], [1]])
 })
 
 describe('a command', () => {

@@ -1,7 +1,9 @@
 /** Starts `mandate run` with a wrapper script, whose workers are those of `programs/wrapped.py`. */
 import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { onTestFinished } from 'vitest'
 import { passes } from '../../src/base/passes.js'
+import { processTable } from '../../src/cli/run/process-table.js'
 import { Child, type ChildEvent } from '../support/child.js'
 import { eventually } from '../support/eventually.js'
 import { projectPath } from '../support/project-root.js'
@@ -24,6 +26,8 @@ export interface WrappedOptions {
   readonly shell?: string
   /** Words before `node`, such as those of `unshare`. */
   readonly before?: readonly string[]
+  /** The program of `mandate`. Default: that of this build. */
+  readonly main?: string
 }
 
 /** `mandate` leads a session and a process group of its own, as in a terminal. The end of the test kills what is left. */
@@ -31,9 +35,9 @@ export function startWrapped(
   brokers: readonly string[],
   role: string,
   script: string,
-  { flags = [], shell = 'sh', before = [] }: WrappedOptions = {},
+  { flags = [], shell = 'sh', before = [], main = program }: WrappedOptions = {},
 ): Child {
-  const own = [process.execPath, program, 'run', role, '-b', brokers.join(), ...flags]
+  const own = [process.execPath, main, 'run', role, '-b', brokers.join(), ...flags]
   const run = Child.run('mandate run', 'setsid', [...before, ...own, '--', shell, '-c', script], workerEnvironment)
   onTestFinished(() => {
     if (isAlive(run.pid)) passes(() => process.kill(-run.pid, 'SIGKILL'))
@@ -59,4 +63,17 @@ export function storyOf(run: Child, name: string): readonly string[] {
 /** `Child.ended` also waits for each process that shares the output. */
 export async function untilGone(pid: unknown): Promise<void> {
   await eventually(() => !isAlive(pid))
+}
+
+/**
+ * Resolves when `run` has seen the processes that run now. The script must begin with `$WORKER first &`. The next look
+ * finds a change when that worker has gone, and `run` then writes a line to its watchdog.
+ */
+export async function untilSeen(run: Child): Promise<void> {
+  const first = Number((await nextOf(run, 'first', 'started')).pid)
+  const watchdog = processTable([]).rows.find(({ pid, parent, session }) => parent === run.pid && session === pid)
+  const bytesRead = (): string | undefined => readFileSync(`/proc/${watchdog?.pid}/io`, 'utf8').split('\n')[0]
+  const before = bytesRead()
+  process.kill(first, 'SIGKILL')
+  await eventually(() => bytesRead() !== before)
 }

@@ -34,12 +34,12 @@ export interface ProcessTable {
   hasVariables(pid: number): boolean
 }
 
-/** The command's processes, as far as `run` knows them. Most fields are optional, because 1.1.0's orders lack them. */
+/** The command's processes, as far as `run` knows them. The optional fields are absent until it has looked. */
 export interface Lineage {
   /** The POSIX session and the process group of `run`. */
   readonly session: number
   readonly group: number
-  readonly leadsGroup?: boolean
+  readonly leadsGroup: boolean
   readonly commandId?: string | undefined
   /** No process of the command has an earlier `startedAt`. */
   readonly since?: number | undefined
@@ -131,7 +131,7 @@ export function leftovers(
   ranForMs: number = Number.POSITIVE_INFINITY,
 ): readonly ProcessRow[] {
   const { rows, ownPid, hasVariables } = table
-  const { since = Number.POSITIVE_INFINITY, group, leadsGroup = false } = lineage
+  const { since = Number.POSITIVE_INFINITY, group, leadsGroup } = lineage
   const seen = new Set(lineage.seen)
   const isOrphan = orphanTest(table)
   const isInGroup = (row: ProcessRow): boolean => leadsGroup && row.group === group && row.parent !== ownPid

@@ -1,33 +1,24 @@
 /**
  * Encodes and decodes the orders that `run` sends to its watchdog, as JSON.
  *
- * A deploy can replace the package while `run` runs. The watchdog of another release then reads these orders, so their
- * fields keep the names of 1.1.0.
+ * A deploy can replace the package while `run` runs, and with it the watchdog's program. So the orders name the version
+ * of the package, and only a watchdog of that version obeys them.
  */
+import { packageVersion } from '../../version.js'
 import type { StopState } from './descendants.js'
-import type { Family, Relative } from './stop-rules.js'
 
 export interface Orders {
-  readonly state: StopState
+  /** Not named `state`: a watchdog that checks no version reads that field, and must fail before it sends a signal. */
+  readonly stop: StopState
   readonly graceMs: number
 }
 
-interface WrittenState extends Omit<StopState, 'commandVariables' | 'family'> {
-  readonly marks: StopState['commandVariables']
-  readonly family: Omit<Family, 'relatives'> & {
-    readonly relatives: readonly (Omit<Relative, 'sigterm'> & { readonly term: Relative['sigterm'] })[]
-  }
+export function encodeOrders(orders: Orders): string {
+  return JSON.stringify({ version: packageVersion, ...orders })
 }
 
-export function encodeOrders({ state: { commandVariables, family, ...rest }, graceMs }: Orders): string {
-  const relatives = family.relatives.map(({ sigterm, ...relative }) => ({ ...relative, term: sigterm }))
-  const state: WrittenState = { ...rest, marks: commandVariables, family: { ...family, relatives } }
-  return JSON.stringify({ state, graceMs })
-}
-
-export function decodeOrders(text: string): Orders {
-  const { state, graceMs }: { state: WrittenState; graceMs: number } = JSON.parse(text)
-  const { marks, family, ...rest } = state
-  const relatives = family.relatives.map(({ term, ...relative }) => ({ ...relative, sigterm: term }))
-  return { state: { ...rest, commandVariables: marks, family: { ...family, relatives } }, graceMs }
+/** Undefined if another version of the package has written them. */
+export function decodeOrders(text: string): Orders | undefined {
+  const { version, ...orders }: Orders & { readonly version?: string } = JSON.parse(text)
+  return version === packageVersion ? orders : undefined
 }

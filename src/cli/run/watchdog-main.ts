@@ -13,11 +13,14 @@ import { decodeOrders, type Orders } from './orders.js'
 const supervisorMs = 200
 
 const input = await text(process.stdin)
-if (input !== '') await obey(decodeOrders(input))
-await endProcess(exitCodes.ok)
+if (input === '') await endProcess(exitCodes.ok)
+const orders = decodeOrders(input)
+if (orders !== undefined) await obey(orders)
+// After a failure, the shell of `watchdog.ts` stops the command.
+await endProcess(orders === undefined ? exitCodes.failed : exitCodes.ok)
 
-async function obey({ state, graceMs }: Orders): Promise<void> {
-  const descendants = new Descendants(state)
+async function obey({ stop, graceMs }: Orders): Promise<void> {
+  const descendants = new Descendants(stop)
   const family = descendants.look()
   descendants.keep(family)
   if (family.relatives.length > 0) printMessage('Stopping the command, because its mandate run has died')

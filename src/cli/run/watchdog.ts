@@ -5,8 +5,8 @@
  * `watchdog-main.ts` with that line. The `cat` of `signal-probe.ts` cannot do this too: it must die of each signal, and
  * bash survives SIGQUIT.
  *
- * A deploy may have deleted that program or Node.js by then. So the line begins with two lists of pids, with which the
- * shell can stop the command itself, and name the processes that it spares.
+ * A deploy may have deleted or replaced that program by then, or deleted Node.js. So the line begins with two lists of
+ * pids, with which the shell can stop the command itself, and name the processes that it spares.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
@@ -55,7 +55,7 @@ export class Watchdog {
     const commandPids = commandId === undefined ? [] : [pidOf(commandId)]
     const pids = new Set([...(state.reached ?? commandPids), ...relatives.map(({ pid }) => pid)])
     const spared = seen.map(pidOf).filter((pid) => !pids.has(pid))
-    const orders = encodeOrders({ state, graceMs: this.#graceMs })
+    const orders = encodeOrders({ stop: state, graceMs: this.#graceMs })
     const line = [[...pids].join(' '), spared.join(' '), orders].join(';')
     if (line !== this.#lastLine) this.#shell?.stdin?.write(`${line}\n`)
     this.#lastLine = line

@@ -3,6 +3,7 @@
 import type { ProcessRow } from '../../../src/cli/run/lineage.js'
 import { decodeOrders } from '../../../src/cli/run/orders.js'
 import { processRow } from '../../../src/cli/run/process-table.js'
+import { packageVersion } from '../../../src/version.js'
 import { type Decoder, repeated } from './fuzz.js'
 
 const withoutName = (row: ProcessRow | undefined): string => JSON.stringify({ ...row, name: undefined })
@@ -18,9 +19,11 @@ function ownRowNamed(bytes: Buffer): ProcessRow | undefined {
   return row
 }
 
-const relative = (pid: string): string => `{"id":"1${pid} 7","pid":1${pid},"parent":1,"group":1,"term":"now"}`
+const relative = (pid: string): string => `{"id":"1${pid} 7","pid":1${pid},"parent":1,"group":1,"sigterm":"soon"}`
 const orders = (relatives: string): Buffer =>
-  Buffer.from(`{"state":{"marks":["MANDATE_TERM=1"],"family":{"relatives":[${relatives}]}},"graceMs":5000}`)
+  Buffer.from(
+    `{"version":"${packageVersion}","stop":{"commandVariables":["MANDATE_TERM=1"],"family":{"relatives":[${relatives}]}},"graceMs":5000}`,
+  )
 
 export const decoders: readonly Decoder[] = [
   {
