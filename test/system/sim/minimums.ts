@@ -321,7 +321,6 @@ export const minimumsOfMessages: Minimums = {
   'fault: mark of another topic': 70,
   'mark: with exceptions': 600,
   'mark: beside a waiting write': 100,
-  'member: of 0.4.0': 150,
   'message: came back': 50_000,
 }
 

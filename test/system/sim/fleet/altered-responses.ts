@@ -1,4 +1,4 @@
-/** Alters requests and responses, to imitate a stale replica and release 0.4.0. */
+/** Alters requests and responses, to imitate a stale replica and to plant old data. */
 import type {
   ServedOutcome,
   ServedRequest,
@@ -49,18 +49,10 @@ export class LostRecords {
   }
 }
 
-/** A member that does not learn the state topic's id neither reads nor writes watermarks, as one of release 0.4.0. */
-export function withoutStateTopicId<Outcome extends ServedOutcome>(outcome: Outcome): Outcome {
-  if (outcome.kind !== 'response') return outcome
-  const response = outcome.response as ServedResponse<'Metadata'>
-  const topics = response.topics.map((one) => (one.topic === stateTopic ? { ...one, topicId: undefined } : one))
-  return { ...outcome, response: { ...response, topics } }
-}
-
 /** No member knows this key. Its tombstone keeps the offsets and sequence numbers of the batch as they were. */
 export const leftTimersKeyOf = (entity: string): string => `/x/${entity}`
 
-/** An erasure by release 0.4.0 leaves the entity's named timers. */
+/** Leaves an erased entity's named timers in the topic, as old erasures have. */
 export function withoutErasureOfTimers<Request>(given: Request): Request {
   const request = given as ServedRequest
   if (request.api !== 'Produce') return given

@@ -169,7 +169,7 @@ class Service {
 
   #start(memberId = `m${this.#pods.length + 1}`): void {
     const world = this.#world
-    const host = world.host(memberId, this.#pods.length, false)
+    const host = world.host(memberId, this.#pods.length)
     const receive = async (state: { received: number }, _: null, turn: ReceiveTurn): Promise<void> => {
       const { name, attempt } = turn
       this.#calls.push({ pod, partition: world.partitionOf(name), attempt, at: world.clock.monotonicNow() })

@@ -34,7 +34,7 @@ export async function violationsOfFairness({ kind, setting, story, counts }: Fle
 
 async function serveCrowd(world: FleetWorld): Promise<readonly Run[] | undefined> {
   const { clock, random, kind } = world
-  const { client, process } = world.host('m1', 0, false)
+  const { client, process } = world.host('m1', 0)
   const [size, callMs] = [900 + Math.floor(random() * 100), 400 + random() * 500]
   const crowd = Array.from({ length: size }, (_, at) => `c${at}`)
   const runs: Run[] = []

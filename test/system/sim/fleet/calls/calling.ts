@@ -79,7 +79,7 @@ export class Calling {
   /** Some know only the type of the definition, and so have to learn how long a call may take. */
   addOutsider(): void {
     const world = this.#world
-    const host = world.host('caller', firstOutsider + this.outsiders.length, false)
+    const host = world.host('caller', firstOutsider + this.outsiders.length)
     const options = { client: host.client, secret: world.setting.secret }
     this.outsiders.push(host)
     this.network.attach(host)

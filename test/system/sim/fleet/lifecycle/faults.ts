@@ -31,7 +31,7 @@ const redeploy: Fault = (world) => {
   return nothing
 }
 
-/** An owner of 0.4.0 leaves the named timers behind. */
+/** An owner with `leavesTimers` plants old data here: named timers without a state. */
 const forgets: Fault = (world) => {
   for (const entity of world.entities) void world.ownerOf(entity)?.forget(entity)
   return nothing

@@ -34,7 +34,7 @@ export function headerOf({ headers }: Committed, name: string): string | undefin
   return value ? textOf(value) : undefined
 }
 
-/** Only version 1 of the header counts, because release 0.4.0 would rewrite any other without its shape. */
+/** Only version 1 of the header counts, because the format has a shape in no other. */
 export function shapeOf(state: Committed): number {
   const { version, shape } = JSON.parse(headerOf(state, 'mandate-ids') ?? '{}')
   return version === 1 ? shape : 0

@@ -177,10 +177,10 @@ export class Replay {
   }
 
   #leftOver(records: readonly Committed[]): readonly string[] {
-    const isOld = records.some(({ key }) => textOf(key) === leftTimersKeyOf(this.#entity))
+    const leavesTimers = records.some(({ key }) => textOf(key) === leftTimersKeyOf(this.#entity))
     if (records.some(({ key }) => textOf(key).startsWith('/ids/'))) this.#world.counts.note('erasure: with id records')
     return [...this.#stored.keys()]
-      .filter((key) => key === this.#entity || key.startsWith('/ids/') || (key.startsWith('/t/') && !isOld))
+      .filter((key) => key === this.#entity || key.startsWith('/ids/') || (key.startsWith('/t/') && !leavesTimers))
       .map((key) => `forgets it, and leaves '${key}'`)
   }
 

@@ -10,14 +10,6 @@ import { type LoggedMessage, loggedMessages } from './log.js'
 import type { ChosenLetter } from './senders.js'
 import { isCovered, uncoveredReceipts, watermarksIn } from './watermarks.js'
 
-/** A member of 0.4.0 knows no watermark, so it would receive the messages again. */
-export async function replacesOld(world: FleetWorld): Promise<boolean> {
-  const old = world.living.filter(({ isOld }) => isOld)
-  world.counts.note('member: of 0.4.0', old.length)
-  await replace(world, old)
-  return true
-}
-
 /**
  * Until the next watermark, one idle entity after the other has a receipt whose write waits for its topic, and a message behind
  * it. The seeds include all with a synchronous `receive`.

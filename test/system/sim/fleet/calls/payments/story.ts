@@ -163,7 +163,7 @@ class Bank implements Stage {
   #start(fleets: Fleets, memberId = `m${this.#pods.size + 1}`): Pod {
     const { world } = this
     const { secret } = world.setting
-    const pod: Pod = world.host(memberId, this.#pods.size, false)
+    const pod: Pod = world.host(memberId, this.#pods.size)
     const options = { client: pod.client, secret, address: secret && `http://${memberId}.invalid:7070` }
     const definitions = definitionsOf(this, pod)
     this.#pods.set(pod, fleets)
