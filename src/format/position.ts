@@ -46,7 +46,7 @@ export interface PositionRow {
   readonly topicId: string | undefined
   /** The last batch that was read. Stored only in place of a topic id. */
   readonly landmark?: StoredLandmark | undefined
-  /** How many partitions the topic had when the group began to read it. Release 0.3.0 stores none. */
+  /** How many partitions the topic had when the group began to read it. Old records lack this field. */
   readonly firstPartitions?: number | undefined
 }
 

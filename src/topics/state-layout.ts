@@ -53,7 +53,7 @@ interface LayoutRecord {
 export interface TopicHead {
   readonly layout: StateLayout | undefined
   readonly lastImport: (ImportRecord & { readonly appendedAt: number; readonly offset: bigint }) | undefined
-  /** A layout lies behind the record of an unfinished import. It does not count, but release 0.4.0 would accept it. */
+  /** A layout lies behind the record of an unfinished import. It does not count, but shows that a member has joined. */
   readonly hasStrayLayout: boolean
 }
 
@@ -141,7 +141,7 @@ export function unjoinedError(topic: string, cause?: Error): Error {
 
 /**
  * Checks the newest records of a topic that is owned by partition. They differ from the first ones if somebody has
- * overwritten them, and a durable member of 0.3.0 may then accept the topic.
+ * overwritten them, and compaction then keeps the wrong ones.
  *
  * @throws `TOPIC`
  */

@@ -2,7 +2,7 @@
  * Judges how much a starting process reads of a topic, and the settings that decide it.
  *
  * Pure: sizes and settings in, findings out. Settings that only allow growth are an `info`, because `doctor` must still
- * pass on a young or quiet topic of an earlier release. Settings that keep erased state on disk for long are a warning.
+ * pass on a young or quiet topic with such settings. Settings that keep erased state on disk for long are a warning.
  */
 import { addressOf } from '../base/broker-list.js'
 import { maxOf } from '../base/extremes.js'

@@ -92,7 +92,7 @@ function judgeRefusal(topic: string, error: CoordinationErrorOf<'TOPIC'>): Judge
   if (error.setting === placementKey) {
     const found = `'${partitionsKey}' and '${placementKey}' disagree on whether the topic is owned by partition`
     const wanted = `'${placementKey}', and behind it a '${partitionsKey}' of version 1`
-    const why = 'members refuse the topic, but a member with an old release may accept it and become a second writer'
+    const why = 'members refuse the topic'
     return { code: 'placement', found, wanted, why, ...refused }
   }
   const wanted = 'the codec in every member, or a topic without compression'

@@ -77,8 +77,8 @@ function judgeWays(members: Members): readonly Judgement[] {
       code: 'placement',
       severity: 'warning',
       found: `'${member}' claims single entities, but the others own them by partition`,
-      why: 'it starts entities that the owners of their partitions serve too, and gateways with an old release send it requests',
+      why: 'it starts entities that the owners of their partitions serve too',
       wanted: "placement: 'partition' and durable in every member that joins",
-      remedy: 'stop that member, or run it with the same release and options as the others',
+      remedy: 'stop that member, or run it with the same options as the others',
     }))
 }

@@ -64,7 +64,7 @@ test.each<[string, InnerCall, InnerCall[], string]>([
   ['a slow owner at the only probe', timedOut('slow'), [], 'usesAttempt'],
   ['a slow owner at the last probe', timedOut('other', 'slow'), [], 'usesAttempt'],
   ['a stop as the cause', failed(Object.assign(retriableError('cut'), { cause: closed })), [], 'repeatsCall'],
-  ['an owner of 0.7.0', timedOut('other', 'other'), [], ''],
+  ['an owner that is neither busy nor down', timedOut('other', 'other'), [], ''],
   ['overload', failed(overload), [], ''],
   ['overload after an outage', failed(overload, { findings: ['outage'] }), [], ''],
   ['a refusal at the deadline, before any probe', failed(refused, { phase: 'timedOut' }), [], 'usesAttempt hasNewIds'],

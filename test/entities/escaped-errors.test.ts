@@ -124,7 +124,7 @@ async function bank(attempts?: number, isTogether = false) {
   }
 }
 
-/** The number in a message's origin, as 0.7.0 derives it from the stored attempts. */
+/** The number in a message's origin, as the format derives it from the stored attempts. */
 function storedRound(): number {
   const stored = cluster.committed(stateTopic).findLast(({ key }) => String(key).startsWith('/a/'))
   const { caused, cutOff = 0, postponed } = attemptsIn(Buffer.from(stored?.value ?? ''))

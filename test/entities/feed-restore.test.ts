@@ -48,7 +48,7 @@ function writeTen(): void {
   for (const partition of [0, 1]) write(partition, numbers(5))
 }
 
-/** The backup has ten records, the lost fleet twenty, and the topic thirty. A loop records no feed, as release 0.6.0. */
+/** The backup has ten records, the lost fleet twenty, and the topic thirty. A loop records no feed, as in old data. */
 async function disaster(options: FeedOptions = {}, isLoop = false): Promise<string> {
   await clock.settle((await served()).fleet.leave())
   if (options.from === 'latest') await run('accounts', options)
@@ -112,7 +112,7 @@ describe.each(['accounts', 'copy'])('under the name %s', { timeout: 60_000 }, (f
     expect([await run(fleet), await run('third')]).toEqual([31, 31])
   })
 
-  test('a feed goes on where an older release has fed the imported fleet', async () => {
+  test('a feed goes on where a loop has fed the imported fleet', async () => {
     await imported(await disaster(), { fleet })
     await reset(fleet, 5n)
     expect([await run(fleet, {}, true), await run(fleet)]).toEqual([30, 30])
@@ -493,7 +493,7 @@ describe('a topic that is new to an imported fleet', { timeout: 60_000 }, () => 
     })
   })
 
-  test('is not assumed for a feed of release 0.6.0 with a group of its own', async () => {
+  test('is not assumed for an unrecorded feed with a group of its own', async () => {
     await imported(await disaster({ groupId: 'own' }, true))
     expect(await run('copy', { groupId: 'other', from: 'earliest' })).toMatchObject({ code: 'CONFIG' })
   })

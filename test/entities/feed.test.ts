@@ -305,19 +305,6 @@ describe('the bound for due messages', { timeout: 60_000 }, () => {
     await until(() => fed() === 500, 30_000)
   })
 
-  test('a member that reports no due messages, as release 0.5.0, does not stall the feed', async () => {
-    const { member } = internalsOfFleet((await served()).fleet).participation.parts ?? expect.unreachable()
-    const publish = member.publish.bind(member)
-    member.publish = (row) => {
-      Reflect.deleteProperty(row?.messages ?? {}, 'due')
-      return publish(row)
-    }
-    const failing = script(() => Promise.reject(new Error('Down')))
-    write(0, numbers(500))
-    feedBounded(connected(), () => Account.message('bob').run(failing))
-    await until(() => fed() === 500, 30_000)
-  })
-
   test('1,000 dead customers and a backlog of 10,000 do not hold up a healthy customer', async () => {
     const accounts = await served(undefined, {}, Patient)
     const failing = script(() => Promise.reject(new Error('Down')))

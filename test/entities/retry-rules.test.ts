@@ -22,7 +22,7 @@ type Row = [
   changes: Partial<CallState>,
 ]
 
-const ordinary: CallFacts = { probe: undefined, hasOwnId: false, isDefined: true, hasOutlivedFleet: false }
+const ordinary: CallFacts = { probe: undefined, isDefined: true, hasOutlivedFleet: false }
 const why = 'it has moved'
 const retry = { outcome: 'retry', why } as const
 const unknown = { outcome: 'unknown', why } as const
@@ -31,8 +31,7 @@ const config = { name: 'CoordinationError', message: 'no such method', code: 'CO
 const noMethod = { outcome: 'failed', error: { ...config, details: { option: 'method' } } } as const
 const doubt = { isInDoubt: true }
 const certain = { isInDoubt: false }
-const ownId = { hasOwnId: true }
-const behind = { wasLookedUp: true, why: 'its owner runs older code: no such method' }
+const behind = { why: 'its owner runs older code: no such method' }
 
 const hopTo = (token: string): CallHop => ({
   member: parseMemberId('a'),
@@ -53,16 +52,13 @@ const rows: Row[] = [
   ['an answered probe', {}, retry, { probe: 'responded', hasOutlivedFleet: true }, 'repeat', {}],
   ['a lost probe', {}, unknown, { probe: 'no-response' }, 'retry', { why }],
   ['the last member stops', {}, unknown, { hasOutlivedFleet: true }, 'stop', { why, ...doubt }],
-  ['a failure', {}, threw, ownId, 'reject', {}],
+  ['a failure', {}, threw, {}, 'reject', {}],
   ['a failure in doubt', doubt, threw, { hasOutlivedFleet: true }, 'reject', certain],
   ['a failure with inner calls', {}, { ...threw, hasCalled: true }, {}, 'reject', { hasCalled: true }],
   ['a CONFIG that the method has thrown', {}, { outcome: 'failed', error: config }, {}, 'reject', {}],
   ['a method that nobody has', {}, noMethod, { isDefined: false }, 'reject', {}],
   ['an owner without the method', {}, noMethod, {}, 'awaitDeploy', behind],
-  ['that owner, in doubt', doubt, noMethod, ownId, 'awaitDeploy with a new id', { ...behind, ...certain }],
-  ['that owner, with an id', {}, noMethod, { ...ownId, isDefined: false }, 'retry', { ...behind, ...doubt }],
-  ['that owner, after a lookup', { wasLookedUp: true }, noMethod, ownId, 'awaitDeploy', behind],
-  ['that owner, which has looked by itself', {}, { ...noMethod, isSettled: true }, ownId, 'awaitDeploy', behind],
+  ['that owner, in doubt', doubt, noMethod, {}, 'awaitDeploy with a new id', { ...behind, ...certain }],
 ]
 
 describe('the next step of a call', () => {

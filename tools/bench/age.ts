@@ -106,8 +106,7 @@ async function spentOn(start: Start, caller: Caller, isAged: boolean, clock: () 
 function startAt(start: Start, rate: number, subject = 'mandate', serviceOf = serviceAt): Subject {
   return {
     name: rate === 0 ? `${subject}, young` : `${subject}, a week of ${rate.toLocaleString('en')} markers a second`,
-    // Release 0.3.0 cannot own by partition.
-    usesLibrary: !serviceOf(rate).isByPartition,
+    usesLibrary: true,
     async open(bench) {
       const now = (): number => performance.now()
       // The process warms up on young topics only, because a real start meets its first marker with cold code.

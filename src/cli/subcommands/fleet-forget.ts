@@ -34,9 +34,7 @@ export async function forgetEntity(name: string, typed: string, flags: ForgetFla
     const document = { fleet, request: 'forget', entity, messages, outcome, lapsesAt }
     output.print({ document, text: printable(texts[outcome]) })
     if (outcome === 'unknown') {
-      const cause = asked.hasMembers
-        ? 'Its owner may be busy or dead, or may run an old release of mandate that ignores the request'
-        : 'The fleet has no member; start one'
+      const cause = asked.hasMembers ? 'Its owner may be busy or dead' : 'The fleet has no member; start one'
       printMessage(
         `The outcome is not known. ${cause}. An owner may still begin the erasure until ${localTime(lapsesAt)}, when the request expires. To be sure, run the command again with a longer --wait-ms`,
       )

@@ -130,7 +130,7 @@ function warnOfDrain(fleet: string, member: string, members: readonly MemberStat
     )
   } else if (!members.some(isSuccessor)) {
     const outcome = flags.keepServing
-      ? `${id} keeps serving until one has joined, unless it runs an old release of mandate that drains at once`
+      ? `${id} keeps serving until one has joined`
       : `nobody takes over from ${id}, and its calls will fail. --cancel undoes the drain; --keep-serving waits for another member`
     printMessage(`The fleet ${name} has no other live member, so ${outcome}`)
   }

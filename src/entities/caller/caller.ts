@@ -311,7 +311,6 @@ export class Caller {
     const isMember = this.#endpoint.ownerOf(this.#fleet) !== undefined
     const step = stepAfter(call.state, ended, {
       probe: call.deadline !== expired ? undefined : this.#brokerAheadMs === undefined ? 'no-response' : 'responded',
-      hasOwnId: call.id !== undefined && !call.isRead,
       isDefined: isDefinedIn(this.#behaviour, call.method ?? ''),
       hasOutlivedFleet: this.#client.isShuttingDown() && isMember && !router.hasMembers,
     })
@@ -395,7 +394,7 @@ export class Caller {
     }
   }
 
-  /** Asks the owner why the call has no outcome. No owner runs this request, and one of 0.7.0 sets neither flag. */
+  /** Asks the owner why the call has no outcome. No owner runs this request. */
   #probe(call: WaitingCall, inner: InnerCall): Flight {
     const [owner, hop] = [this.#endpoint.ownerOf(this.#fleet), this.#internals.router.hopTo(call.entity)]
     const trackObstacle = (found: Obstacle, hasNoOwner = hop === undefined && !owner?.serves(call.entity)): void => {

@@ -14,8 +14,6 @@ export interface CallState {
   readonly lostOwners: number
   /** The member whose connection broke or fell silent last, until it is known whether it has died. */
   readonly suspect?: CallHop | undefined
-  /** An owner without the method has looked for the call's id. */
-  readonly wasLookedUp?: boolean
   /** Why the last attempt did not end the call. */
   readonly why: string
 }
@@ -26,8 +24,6 @@ type Ended = Exclude<CallOutcome, { readonly outcome: 'returned' }>
 export interface CallFacts {
   /** Set if the attempt could only ask for the brokers' time: whether the caller knows that time now. */
   readonly probe: 'responded' | 'no-response' | undefined
-  /** The call is no read, and has an id of its caller or a derived one. */
-  readonly hasOwnId: boolean
   /** This process's definition has the method. */
   readonly isDefined: boolean
   /** This process is stopping, and was the last member. */
@@ -48,7 +44,7 @@ export const firstState: CallState = { isInDoubt: false, retries: 0, lostOwners:
 export function stepAfter(before: CallState, ended: Ended, facts: CallFacts): Step {
   const state = ended.hasCalled === true ? { ...before, hasCalled: true } : before
   const isSettled = ended.isSettled === true
-  if (ended.outcome === 'failed') return stepAfterFailure(state, ended.error, isSettled, facts)
+  if (ended.outcome === 'failed') return stepAfterFailure(state, ended.error, facts)
   if (facts.probe === 'responded') return { next: 'repeat', state }
   const isInDoubt = !isSettled && (state.isInDoubt || (ended.outcome === 'unknown' && facts.probe === undefined))
   const lostOwners = state.lostOwners + (ended.hasBlocked === true ? 1 : 0)
@@ -56,15 +52,11 @@ export function stepAfter(before: CallState, ended: Ended, facts: CallFacts): St
   return { next, state: { ...state, isInDoubt, lostOwners, why: ended.why }, needsNewId: isSettled }
 }
 
-function stepAfterFailure(state: CallState, error: CallError, isSettled: boolean, facts: CallFacts): Step {
+function stepAfterFailure(state: CallState, error: CallError, facts: CallFacts): Step {
   const lacksMethod = error.code === 'CONFIG' && Object(error.details).option === 'method'
-  // An owner of 0.6.0 looks for the id only if the call is in doubt.
-  const needsLookup = facts.hasOwnId && !state.wasLookedUp && !state.isInDoubt && !isSettled
-  if (!lacksMethod || !(needsLookup || facts.isDefined))
-    return { next: 'reject', state: { ...state, isInDoubt: false }, error }
+  if (!lacksMethod || !facts.isDefined) return { next: 'reject', state: { ...state, isInDoubt: false }, error }
   const why = `its owner runs older code: ${error.message}`
-  const after = { ...state, isInDoubt: needsLookup, wasLookedUp: true, why }
-  return { next: needsLookup ? 'retry' : 'awaitDeploy', state: after, needsNewId: state.isInDoubt }
+  return { next: 'awaitDeploy', state: { ...state, isInDoubt: false, why }, needsNewId: state.isInDoubt }
 }
 
 /**

@@ -77,13 +77,15 @@ export async function saveFeeds(
     }
   }
   await Promise.all([...groups].map(save))
-  // The feeds of release 0.6.0 write no record to the state topic, but their shards store positions.
-  const hasNoOlderFeed = (): Promise<boolean> =>
+  // Old state topics lack the records of their feeds, but the shards of those feeds have stored positions.
+  const hasNoUnrecordedFeed = (): Promise<boolean> =>
     ask('The read of positions', async () => {
       const { positions } = sharedReading(services)
       return (await positions.ofGroup(fleetTopic(services.settings.topic), defaultGroupOf(fleet))).size === 0
     }).catch(() => false)
-  const hasAllFedTopics = lastImport ? lastImport.origin?.hasAllFedTopics : groups.size > 0 || (await hasNoOlderFeed())
+  const hasAllFedTopics = lastImport
+    ? lastImport.origin?.hasAllFedTopics
+    : groups.size > 0 || (await hasNoUnrecordedFeed())
   return { feeds, fedTopics: Object.fromEntries(times), hasAllFedTopics, wasImported: lastImport && true, problems }
 }
 

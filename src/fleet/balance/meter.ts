@@ -26,7 +26,7 @@ export interface MeterOptions {
 const resources = ['custom', 'processor', 'sends', 'bytes', 'handles'] as const
 
 export interface Measurement {
-  /** `custom` is the greatest of the user's measures, so that members of every version see them in the load row. */
+  /** `custom` is the greatest of the user's measures, so that the load row carries them in one axis. */
   readonly axes: Axes
   readonly scarcest: (typeof resources)[number]
   /** The time of the event loop or of all threads, whichever is more. */

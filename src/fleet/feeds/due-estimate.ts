@@ -92,7 +92,7 @@ export class DueEstimate {
       const report =
         member === this.#member.member && !this.isInformed ? this.#ownReport() : loadOf(view, member)?.messages
       if (report === undefined) continue
-      // Release 0.5.0 reports no `due`. Its `pending` cannot stand in, because that includes timers.
+      // Old records lack `due`. Their `pending` cannot stand in, because that includes timers.
       const { due = 0, mostDue = [], partitions } = report
       counted += Math.min(partitions, share)
       if (due > (fullest?.due ?? 0)) fullest = { member, due, mostDue }

@@ -15,7 +15,7 @@ export interface StartFacts {
   readonly topic: string
   readonly groupId: string
   readonly importedAt: number
-  /** Undefined after an import by release 0.6.0 or an earlier one. */
+  /** Old records of an import lack this field. */
   readonly origin: ImportOrigin | undefined
   readonly saved: SavedFeed | undefined
   /** The backup's offset, or why it has none that is of use. */
@@ -52,7 +52,7 @@ export function decideStart(facts: StartFacts): StartDecision {
   // Our readers commit the count of partitions, so an offset without one is an operator's choice.
   if (stored !== undefined && stored.firstPartitions === undefined) return keep
   if (stored !== undefined && (committedAt ?? 0) > facts.importedAt) {
-    // An older release may have fed this fleet since.
+    // A reader that recorded no start may have fed this fleet since.
     const isShared = sharesGroup(facts) && stored.offset !== offset
     return isShared
       ? { kind: 'refuse', why: `its group's offsets have changed since, perhaps for the fleet '${origin?.fleet}'` }
@@ -65,7 +65,7 @@ export function decideStart(facts: StartFacts): StartDecision {
 
 function isNewTopic({ origin, topic, groupId, fleet, originals }: StartFacts): boolean {
   const topics = Object.keys(origin?.fedTopics ?? {})
-  // An empty list may be of members of release 0.6.0, whose feeds an export finds only under the default group.
+  // Old state topics lack the records of their feeds. An export finds such a feed only under the default group.
   const isUnlisted = topics.length > 0 ? !topics.includes(topic) : groupId === defaultGroupOf(fleet)
   return origin?.hasAllFedTopics === true && isUnlisted && originals.length === 0
 }

@@ -191,7 +191,7 @@ export class AttemptLog {
     // A deploy that removes the policy ends its pauses.
     const stored = retry === undefined ? counts : { ...counts, policy }
     const now = membership.brokerNow()
-    // New code, or a call at an older release, may have removed the reason for a pause without an end.
+    // New code, or a call at an earlier owner, may have removed the reason for a pause without an end.
     const attempts = pauseEndOf(stored) === Number.POSITIVE_INFINITY ? afterWake(stored, now) : stored
     const hasDied = aloneIn !== undefined && aloneIn !== process.name && uncleanAt !== undefined
     if (hasDied) await this.store(message, withPolicy(retry, attempts, afterDeath(attempts, now), now))

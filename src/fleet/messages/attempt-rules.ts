@@ -91,7 +91,7 @@ export function afterDeath(
 
 /**
  * A failure that the message has not caused does not clear a suspect, because `receive` may not have run. If it needs
- * new inner ids, it counts as a postponement, from which 0.7.0 derives the same ids.
+ * new inner ids, it counts as a postponement, because every owner derives those ids from that count.
  */
 export function afterFailure(attempts: Attempts, error: unknown, isCaused: boolean, hasNewIds: boolean): Attempts {
   const cutOff = isCaused && !hasNewIds ? (attempts.cutOff ?? 0) + 1 : attempts.cutOff

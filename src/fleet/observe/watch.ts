@@ -116,9 +116,7 @@ export class EntityWatch implements AsyncIterableIterator<EntityStatus> {
     }
   }
 
-  /**
-   * A watch of all reports each row as it is, also that of an entity which a member of 0.3.0 claimed in a partition.
-   */
+  /** A watch of all reports each row as it is, also an entity's own row in a fleet that is owned by partition. */
   #rowOf(log: FleetLog, entity: EntityName): EntityName {
     return this.#named === undefined ? entity : rowNameOf(log.view, entity)
   }

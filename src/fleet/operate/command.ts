@@ -43,9 +43,7 @@ export async function findTarget(
     const member = log?.ownerOf(rowNameOf(log.view, entity))?.member
     const owner = member && log?.view.members.newest.get(member)?.row
     if (owner === undefined) return undefined
-    if (owner.commands === undefined)
-      throw refusal(`the owner '${member}' does not support this command; upgrade mandate in that member`)
-    if (kind === 'set' && owner.commands !== 'all')
+    if (kind === 'set' && owner.commands === 'retry')
       throw refusal(`the fleet '${fleet}' has a codec, so its states are no plain JSON; ${byHand}`)
     return { topic, partition: partitionOf(entity, partitions), entity, owner }
   })

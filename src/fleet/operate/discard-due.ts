@@ -1,4 +1,4 @@
-/** Asks to discard all due messages of an entity. Each gets a request of its own, which every release carries out. */
+/** Asks to discard all due messages of an entity. Each gets a request of its own. */
 import { badValueError } from '../../base/config-errors.js'
 import { wallNow } from '../../base/runtime.js'
 import { type ClientInternals, passOver } from '../../client/internals.js'

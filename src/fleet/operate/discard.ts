@@ -58,8 +58,7 @@ export async function requestDiscard(
 }
 
 /**
- * Waits until the owner has deleted the request. Undefined if the owner does not say how it ended, as one of release
- * 0.4.0.
+ * Waits until the owner has deleted the request. Undefined if the tombstone names no known outcome.
  * @throws the signal's reason; as `CoordinationClient.read`.
  */
 export async function discardOutcome(

@@ -113,7 +113,7 @@ export class Reconciler {
   }
 
   // Names the work for which a drain with `keepServing` waits. The member is not marked as draining meanwhile, so it
-  // stays ready and members of every version send it new entities. A drain that has ended is never undone.
+  // stays ready and the other members send it new entities. A drain that has ended is never undone.
   #keptWork(): string | undefined {
     const { log, member, session, facts } = this.#options.member
     if (this.#isLeaving || session === undefined || !mayKeepServing(log.view, member)) return undefined

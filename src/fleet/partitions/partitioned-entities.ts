@@ -37,7 +37,7 @@ const endingMs = 2_000
 
 export class PartitionedEntities<State> extends EntityHost<State> {
   readonly partitions: Partitions<State>
-  /** Releases the rows that a member of 0.3.0 hands to this one. It claims entities if it is not durable. */
+  /** Releases the rows that a member without `durable` hands to this one. They would keep a drain from ending. */
   readonly #strays: EntityTerms<void>
   readonly #scheduler: Scheduler
   readonly #unlisten: readonly (() => void)[]

@@ -2,15 +2,8 @@
 import { type EntityName, isShard, parseEntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
 import { isTurnedDown } from '../log/last-term.js'
-import type { Membership } from '../member/membership.js'
-import { leastShapeAfter, readableShapeOf, shapeOf } from '../placement/newest-shape.js'
-import {
-  type ClaimPolicy,
-  joinedIn,
-  type PlacementCandidate,
-  type PlacementContext,
-  placed,
-} from '../placement/placement.js'
+import { leastShapeAfter, shapeOf } from '../placement/newest-shape.js'
+import { type ClaimPolicy, type PlacementCandidate, type PlacementContext, placed } from '../placement/placement.js'
 import { EntityHost, type EntityHostOptions } from './entity-host.js'
 import type { HandoffOptions, LastDeadlines, Move } from './entity-terms.js'
 import { ExpiryList } from './expiry-list.js'
@@ -28,7 +21,6 @@ export class ClaimedEntities<State> extends EntityHost<State> {
     const turnedDown = new ExpiryList<EntityName>(options.runtime, leftOutMs, () => undefined)
     super(options, {
       includes: (name) => !isShard(name),
-      mustKeep: () => isVacancyUnsafe(options.membership),
       ended: (served) => {
         if (served.isTurnedDown && !served.isLost) turnedDown.add(served.name)
       },
@@ -101,9 +93,8 @@ export class ClaimedEntities<State> extends EntityHost<State> {
   async endAll(signal: AbortSignal, graceMs: number, last?: LastDeadlines): Promise<void> {
     this.stopSweep()
     const next = this.successors()
-    const { membership } = this.options
     await this.served.leave(
-      (entity, wasInUse) => (wasInUse || isVacancyUnsafe(membership) ? next(entity) : undefined),
+      (entity, wasInUse) => (wasInUse ? next(entity) : undefined),
       signal,
       graceMs,
       undefined,
@@ -173,12 +164,4 @@ export class ClaimedEntities<State> extends EntityHost<State> {
       membership.receivingSessionOf(member) === undefined || shapeOf(membership.log.view, member) < leastShape
     return { policy: this.#placement, asked: membership.member, isOut, wallNow: runtime.wallNow() }
   }
-}
-
-/**
- * Whether a member that cannot load this member's entities might claim them. Release 0.4.0 knows no shapes and claims
- * any vacant entity, and its rows look like those of shape 0.
- */
-function isVacancyUnsafe({ facts, log }: Membership): boolean {
-  return Boolean(facts.shape) && joinedIn(log.view, { isOut: () => false }).some(({ row }) => !readableShapeOf(row))
 }

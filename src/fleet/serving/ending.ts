@@ -61,7 +61,7 @@ export function lastRowOf(
   return turnedDown === undefined ? vacantRow(last, since) : { reason: turnedDown, ...rowAfter(last, since) }
 }
 
-/** A request may be older than the join of a newer shape, or come from a release that knows no shapes. */
+/** A request may be older than the join of a newer shape. */
 function canReceive(membership: Membership, member: MemberId): boolean {
   const { view } = membership.log
   const taking = joinedIn(view, { isOut: (other) => membership.isExpired(other) })

@@ -30,8 +30,6 @@ export interface EntityTermsOptions<State> extends EntityContext<State> {
   /** Whether this object manages the named entity. A member has one such object for shards and one for the rest. */
   includes(name: EntityName): boolean
   ended?(served: ServedEntity<State>): void
-  /** Whether entities must stay with this member for now, although they are due for release. */
-  mustKeep?(): boolean
 }
 
 export interface Move {
@@ -67,8 +65,6 @@ const noticePartOfGrace = 1 / 20
 
 /** Limits the idle terms that are cheap to restart. Otherwise every one used within `idleMs` stays in memory. */
 const maxCheapIdle = 10_000
-/** How often `mustKeep` is asked again for an entity that it has kept. */
-const keptMs = 10_000
 
 export class EntityTerms<State> {
   readonly #options: EntityTermsOptions<State>
@@ -85,7 +81,6 @@ export class EntityTerms<State> {
   readonly #slices: Slices
   readonly #endings: EndingGate
   readonly #idle: ExpiryList<ServedEntity<State>>
-  readonly #kept: ExpiryList<ServedEntity<State>>
   readonly #idleStates: IdleStateCache
   readonly #idleLists: readonly Pick<ExpiryList<ServedEntity<State>>, 'delete' | 'clear'>[]
   readonly #starts: Throttle
@@ -101,17 +96,11 @@ export class EntityTerms<State> {
     this.#options = options
     this.#slices = new Slices(runtime)
     this.#endings = new EndingGate(this.#slices)
-    const release = (served: ServedEntity<State>): void => {
-      if (options.mustKeep?.() === true) {
-        this.#idleStates.add(served)
-        this.#kept.add(served)
-      } else served.end(unused)
-    }
+    const release = (served: ServedEntity<State>): void => served.end(unused)
     this.#idle = new ExpiryList(runtime, idleMs, release, this.#endings)
     const cheapIdle = new ExpiryList(runtime, idleMs, release, this.#endings)
-    this.#kept = new ExpiryList(runtime, keptMs, release, this.#endings)
     this.#idleStates = new IdleStateCache(runtime, options.durables?.settings.cacheBytes ?? 0)
-    this.#idleLists = [this.#idle, cheapIdle, this.#kept, this.#idleStates]
+    this.#idleLists = [this.#idle, cheapIdle, this.#idleStates]
     this.#starts = new Throttle(runtime, this.#slices)
     this.#finishes = new Throttle(runtime, this.#endings)
     this.#keeper = {
@@ -322,7 +311,6 @@ export class EntityTerms<State> {
   async #writeLastNotes({ forFinish, forMembership }: LastDeadlines): Promise<void> {
     this.#endings.setShut(true)
     this.#idle.clear()
-    this.#kept.clear()
     for (const { rows } of this.#handoffs) rows.lift()
     const finishing = [...this.#keeper.alert].filter((term) => term.finishCalledAt !== undefined && !term.isLost)
     await withSignal(Promise.all(finishing.map(({ over }) => over)), forFinish).catch(() => undefined)
@@ -345,8 +333,8 @@ export class EntityTerms<State> {
   // up.
   #takeUp(name: EntityName, former = this.#interrupted.get(name)): void {
     const { membership, includes } = this.#options
-    // Skip names that this object does not manage. An entity of a partition has no row of its own, so a row that a
-    // member of 0.3.0 writes for it must not end its term here.
+    // Skip names that this object does not manage. An entity of a partition has no row of its own, so a row that
+    // a member with other options writes for it must not end its term here.
     if (!includes(name)) return
     const present = this.#served.get(name)
     if (present !== undefined) this.#loseIfTaken(present)

@@ -91,8 +91,8 @@ export function planOf(
 /**
  * Cancels each move to a member of an older shape. If the shard's owner cannot keep it, it goes to the newest shape.
  *
- * The other moves stay as they are. Release 0.4.0 knows no shapes, and waits for the target of its own plan to read a
- * partition ahead.
+ * The other moves stay as they are. All members must compute the same plan, because an owner waits for the target of
+ * its own plan to read a partition ahead.
  */
 function withoutMovesToOlderShapes(
   fair: ShardPlan['targets'],

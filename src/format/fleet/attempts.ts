@@ -34,11 +34,10 @@ export interface Attempts {
   readonly retryAt?: number | undefined
   /** The start of the message of the last failure's error. It may hold users' data. */
   readonly error?: string | undefined
-  /** The start of the codes and causes of that error. Release 0.7.0 skips and drops it. */
+  /** The start of the codes and causes of that error. Old records lack this field. */
   readonly reason?: string | undefined
-  /** Release 0.5.0 drops this field, and the policy then starts anew. */
+  /** Without this field the policy starts anew. */
   readonly policy?: PolicyProgress | undefined
-  /** Release 0.6.0 skips this field, and so runs the message. */
   readonly postponed?: Postponed | undefined
 }
 

@@ -11,7 +11,7 @@ export interface ImportRecord {
   readonly partitions: number
   /** A finished import keeps its record, because a replica that was away may miss a tombstone. */
   readonly isDone: boolean
-  /** Set by a finished import, from release 0.7.0 on. */
+  /** Set by a finished import. Old records lack this field. */
   readonly origin?: ImportOrigin | undefined
 }
 

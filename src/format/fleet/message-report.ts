@@ -51,10 +51,7 @@ export interface MessageReport {
   readonly stopped: number
   /** The number of partitions that were counted. A member does not count a partition that it is still reading. */
   readonly partitions: number
-  /**
-   * About how many of the pending messages are due, including those behind a failing one. Release 0.5.0 does not report
-   * it.
-   */
+  /** About how many pending messages are due, including those behind a failing one. Old records lack this field. */
   readonly due?: number
   /** The five entities with the most due messages, among those that have at least 100. Set if `due` is. */
   readonly mostDue?: readonly DueEntity[]

@@ -48,7 +48,7 @@ export function isMessageId(id: unknown): id is string {
 /** The value of a request to discard. Readers only ask whether its key has a value. */
 export const discardValue: string = `{"version":${formatVersion}}`
 
-/** A header of the tombstone of a request to discard. Its value is a `DiscardOutcome`. Release 0.4.0 writes none. */
+/** A header of the tombstone of a request to discard. Its value is a `DiscardOutcome`. Old records lack it. */
 export const discardOutcomeHeader = 'mandate-outcome'
 /**
  * `too-late`: the message was no longer pending, so nothing was discarded. `stopped`: it had come back below the

@@ -10,7 +10,7 @@ export type Instruction =
   | { readonly kind: 'method'; readonly method: string; readonly input: unknown }
   /** `digest` is that of the state with which the entity was left. */
   | { readonly kind: 'erase'; readonly digest: string }
-  /** A later release may give the reserved key further meanings. */
+  /** A later version of the format may give the reserved key further meanings. */
   | { readonly kind: 'unknown' }
 
 /** The values of the reserved key that a definition has made, or that were read from the topic. */

@@ -33,7 +33,7 @@ export function wayOf({ isByPartition }: StateLayout): 'entity' | 'partition' {
   return isByPartition ? 'partition' : 'entity'
 }
 
-/** A durable member of 0.3.0 cannot read this version, so it refuses a topic that is owned by partition. */
+/** The version of the layout of a topic that is owned by partition. */
 const byPartitionVersion = 1
 
 /** The id of an update. */
@@ -57,7 +57,7 @@ export interface WriteClocks {
 
 export interface StoredIds {
   readonly ids: readonly StoredId[]
-  /** Release 0.3.0 stores none. */
+  /** Old records lack this field. */
   readonly clocks?: WriteClocks | undefined
 }
 
@@ -76,13 +76,11 @@ export interface StateHeader extends StoredIds {
   readonly next: number
   /** The number of migrations that the state has been through. Absent for 0. */
   readonly shape?: number | undefined
-  /** Release 0.6.0 drops it when it writes the state. */
+  /** Old records lack this field. */
   readonly summary?: IdsSummary | undefined
 }
 
-/**
- * Release 0.4.0 refuses this version. It would drop a field or a header that it does not know, and with it the shape.
- */
+/** The version of a header with a shape. A writer that knows no shapes must refuse it, or it would drop the shape. */
 const shapedVersion = 1
 const unshapedStart = utf8(`{"version":${formatVersion},`)
 

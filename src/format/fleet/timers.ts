@@ -120,7 +120,7 @@ export function isTimerName(name: unknown): name is string {
 }
 
 /**
- * Whether the timers of the record at `offset` do not count. Release 0.4.0 forgets an entity without its timers. And a
+ * Whether the timers of the record at `offset` do not count. An old record may outlast its entity's erasure. And a
  * record that the watermark covers was deleted, and has come back from a stale replica.
  */
 export function areVoid(

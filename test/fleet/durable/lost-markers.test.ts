@@ -34,7 +34,7 @@ async function expectAfterCleaning(last: Pod, balance: number): Promise<void> {
 test('a commit that took older records along counts for them, as it does for the cleaner', async () => {
   const a = await withLostCommit()
   await clock.settle(a.client.close())
-  // Without this response a member commits as release 0.3.0 does.
+  // Without this response a member does not learn of the open transaction, and its commit takes that along.
   cluster.rule({ api: 'DescribeProducers', times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode: 29 })
   const again = await joined('a')
   await pay(again, neighbour)

@@ -78,7 +78,7 @@ describe('turn.attempt', () => {
     expect(cluster.committed(stateTopic).filter(({ key }) => String(key).startsWith('/a/'))).toEqual([])
   })
 
-  test('has its record deleted if an earlier release has received the message', async () => {
+  test('has its record deleted if the message was deleted without it', async () => {
     await receiving('a')
     await overwrite('/a/0/gone/x', 'anything', keyPartition(Buffer.from('x'), partitions))
     await clock.advance(1_000)

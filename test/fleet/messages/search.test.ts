@@ -165,17 +165,21 @@ describe('a suspect', () => {
     for (const key of keys) await overwrite(key, record, keyPartition(Buffer.from(key.replace(/.*\//, '')), partitions))
   }
 
-  test('that 0.5.0 ran alone at its clean stop is not blamed for a crash while it waits', patient, async () => {
-    await leaveSuspects(names(2), { unfinished: 2, aloneIn: '0123456789abcdef' })
-    const pod = service((_, process) => async (state, _body, turn) => {
-      await sleep(process, 8_000)
-      note(state, turn.attempt, turn)
-    })
-    await clock.advance(3_000)
-    await kill(pod, 1)
-    await stepUntil(() => values().length === 2)
-    expect([blamedBy(pod), [...values()].sort()]).toEqual([[], ['e0:1', 'e1:1']])
-  })
+  test(
+    'whose old record says that it ran alone at a clean stop is not blamed for a crash while it waits',
+    patient,
+    async () => {
+      await leaveSuspects(names(2), { unfinished: 2, aloneIn: '0123456789abcdef' })
+      const pod = service((_, process) => async (state, _body, turn) => {
+        await sleep(process, 8_000)
+        note(state, turn.attempt, turn)
+      })
+      await clock.advance(3_000)
+      await kill(pod, 1)
+      await stepUntil(() => values().length === 2)
+      expect([blamedBy(pod), [...values()].sort()]).toEqual([[], ['e0:1', 'e1:1']])
+    },
+  )
 })
 
 describe('a deadly message', () => {

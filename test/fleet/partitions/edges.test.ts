@@ -1,7 +1,9 @@
 /** Rare courses of events in a fleet that is owned by partition. */
 import { expect, test } from 'vitest'
-import { clock, cluster, failure, until, useCluster, withOrders } from '../../support/memory.js'
+import { Fleet } from '../../../src/fleet/index.js'
+import { clock, cluster, failure, newClient, until, useCluster, withOrders } from '../../support/memory.js'
 import { stored } from '../durable/wallets.js'
+import { carryOut } from '../operate/operator.js'
 import { add, member, namesIn } from './pods.js'
 
 useCluster({ ...withOrders, brokers: 3 })
@@ -35,4 +37,18 @@ test('an open that waits for the last partition to move rejects when the lease e
   })
   await until(() => hasSettled, 30_000)
   expect(await failure(opening)).toMatchObject({ code: 'NOT_OWNER', reason: 'expired' })
+})
+
+test('an entity that a member without durable hands over is released, so that a drain can end', async () => {
+  const plain = new Fleet({ client: newClient({ memberId: 'plain' }), name: 'wallets' })
+  await clock.settle(plain.join())
+  const handle = await clock.settle(plain.open('acme'))
+  handle.signal.addEventListener('abort', () => void handle.close())
+  const a = await member('a')
+  await carryOut(plain.leave())
+  await member('b')
+  await carryOut(a.fleet.drain('a'))
+  await clock.advance(60_000)
+  const members = await clock.settle(a.fleet.members())
+  expect(members.find(({ memberId }) => memberId === 'a')).toMatchObject({ owned: 0 })
 })

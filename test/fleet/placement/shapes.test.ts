@@ -203,25 +203,22 @@ describe.each<Options>([byPartition, { placement: 'here' }])("an operator's move
   })
 })
 
-describe('beside a member of shape 0, which may be of release 0.4.0,', () => {
-  test.each([false, true])(
-    'an idle entity keeps its owner until that member has left; exclusive: %s',
-    async (exclusive) => {
-      const [old, young] = [await start('old', 0), await start('young', 1, { idleMs: 100 })]
-      await clock.settle((await clock.settle(young.fleet.open('acme', { exclusive }))).close())
-      await clock.advance(30_000)
-      expect(await ownerOf(young, 'acme')).toBe('young')
-      await carryOut(old.fleet.leave(), 11_000)
-      expect(await ownerOf(young, 'acme')).toBeUndefined()
-    },
-  )
+describe('beside a member of shape 0', () => {
+  test('an idle entity is released, and its next caller is sent to the newer shape', async () => {
+    const [old, young] = [await start('old', 0), await start('young', 1, { idleMs: 100 })]
+    await clock.settle(add(young, 'acme', 1))
+    await clock.advance(1_000)
+    expect(await ownerOf(young, 'acme')).toBeUndefined()
+    expect(await failure(old.fleet.open('acme'))).toMatchObject({ code: 'NOT_OWNER', owner: 'young' })
+  })
 
-  test('a leaving member hands over its idle entities too', async () => {
-    await start('old', 0)
+  test('a leaving member releases its idle entities, and they start at the newer shape', async () => {
+    const old = await start('old', 0)
     const [young, other] = [await start('young', 1), await start('other', 1)]
     await clock.settle(add(young, 'acme', 1))
     await carryOut(young.fleet.leave())
-    expect(await ownerOf(other, 'acme')).toBe('other')
+    expect(await ownerOf(other, 'acme')).toBeUndefined()
+    expect(await failure(old.fleet.open('acme'))).toMatchObject({ code: 'NOT_OWNER', owner: 'other' })
   })
 })
 

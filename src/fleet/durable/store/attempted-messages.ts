@@ -9,7 +9,7 @@ export class AttemptedMessages {
   readonly #ids = new Set<string>()
   readonly #byEntity = new Map<EntityName, readonly MessageKey[]>()
   /**
-   * By id, those that may be gone. A cancelled timer leaves its record, and so does a message that 0.4.0 has received.
+   * By id, those that may be gone. A cancelled timer leaves its record, and an old record may outlast its message.
    */
   readonly #mayBeGone = new Map<string, MessageKey>()
   /** By the offset of its own record, so that no tombstone's key has to be parsed. It stays until that is replaced. */

@@ -20,8 +20,7 @@ export const client: CoordinationClient = new CoordinationClient({
   kafka: kafkaAt(task.brokers),
   memberId: task.memberId,
   leaseMs: task.leaseMs,
-  // An older release refuses the option's name.
-  ...(task.exitNotice && { exitNotice: true }),
+  exitNotice: task.exitNotice,
   runtime: { ...systemRuntime, wallNow: () => Date.now() + skewMs },
   logger: { debug: () => {}, info: log, warn: log, error: log },
 })
