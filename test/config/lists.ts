@@ -108,7 +108,6 @@ export const computing: readonly string[] = [
   'test/project/lint/globals.process.test.ts',
   'test/project/lint/layers.process.test.ts',
   'test/project/surface/samples.process.test.ts',
-  'test/project/surface/waiver-check.process.test.ts',
   'test/schema-registry/java.process.test.ts',
   'test/schema-registry/protobuf/confluent.process.test.ts',
   'test/system/conformance/memory.process.test.ts',

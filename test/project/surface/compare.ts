@@ -26,13 +26,11 @@ const typeParameters = {
   Decoded: 'Value',
 }
 
-/** A sentence for each broken promise that is not `waived`, and for each waiver that is not needed. */
-export function broken(
-  released: Report,
-  today: Report,
-  waived: readonly string[],
-  program: ts.Program,
-): readonly string[] {
+const advice =
+  'Keep it as it was. If the break is wanted, change, delete or add this line in test/project/surface/released.txt, and give the step under "Upgrading" in the changelog.'
+
+/** A sentence for each broken promise. */
+export function broken(released: Report, today: Report, program: ts.Program): readonly string[] {
   const isSupplied = supplying(released)
   const fits = fitting(released, today, program, isSupplied)
   const breaks = new Map<string, string>()
@@ -54,15 +52,7 @@ export function broken(
       breaks.set(name, `${toText(is)}\n  belongs to a new variant, and released programs do not expect it`)
     }
   }
-  const unwaived = [...breaks].filter(([name]) => !waived.includes(name))
-  const unneeded = waived.filter((name) => !breaks.has(name))
-  return [
-    ...unwaived.map(
-      ([name, text]) =>
-        `${text}\n  Keep it as it was. If no program breaks, show that in test/project/surface/waivers.ts for '${name}'.`,
-    ),
-    ...unneeded.map((name) => `test/project/surface/waivers.ts waives '${name}', which is not broken: take it out.`),
-  ]
+  return [...breaks.values()].map((text) => `${text}\n  ${advice}`)
 }
 
 /** A field that may be `undefined` has the same type with and without `?`, so the types do not show this break. */

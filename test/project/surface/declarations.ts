@@ -38,9 +38,9 @@ export function compileSurface(
   return ts.createProgram([...declarationsIn(root).values(), ...more.keys()], options, host)
 }
 
-export function exportsOf(program: ts.Program, root: string = projectRoot): readonly Export[] {
+export function exportsOf(program: ts.Program): readonly Export[] {
   const checker = program.getTypeChecker()
-  return [...declarationsIn(root)].flatMap(([entry, path]) => {
+  return [...declarationsIn(projectRoot)].flatMap(([entry, path]) => {
     const file = program.getSourceFile(path)
     const module = file && checker.getSymbolAtLocation(file)
     if (module === undefined) throw new Error(`${entry} has no declarations; run: npm run build:all`)

@@ -8,21 +8,14 @@ import { parseReport, reportOf } from './promise-line.js'
 import { released } from './released.js'
 import { publicSurface } from './surface.js'
 import { promisesOfTypes } from './types.js'
-import { refusalsOf } from './waiver-check.js'
-import { waivers } from './waivers.js'
 
 const program = compileSurface()
-const waived = waivers.flatMap(({ promises }) => promises)
 
 test('the source keeps what the last release promised', async () => {
   const today = reportOf(await publicSurface(program, released))
-  expect(broken(released, today, waived, program).join('\n\n')).toBe('')
+  expect(broken(released, today, program).join('\n\n')).toBe('')
   // A fleet takes a client. The next release must not freeze the client's options in both ways because of that.
   expect(today.get('mandate ClientOptions.memberId')?.way).toBe('takes')
-})
-
-test('each waiver has a program that uses its promises, and that passes under both builds', async () => {
-  expect((await refusalsOf(waivers, released, program)).flat()).toEqual([])
 })
 
 test('a type that the release spelled out may be exported', () => {
@@ -39,8 +32,7 @@ test('a type that the release spelled out may be exported', () => {
     ...[...released].filter(([name]) => !name.startsWith('mandate')),
     ...reportOf(promisesOfTypes(program, before)),
   ])
-  const ofTypes = waived.filter((name) => name.startsWith('mandate'))
-  expect(broken(before, today, ofTypes, program)).toEqual([])
+  expect(broken(before, today, program)).toEqual([])
 })
 
 describe('in edited declarations', () => {
@@ -52,7 +44,7 @@ describe('in edited declarations', () => {
     const text = readFileSync(path, 'utf8')
     expect(text).toContain(was)
     const later = compileSurface(new Map([[path, text.replace(was, is)]]), program)
-    return broken(before, reportOf(promisesOfTypes(later, released)), [], later).map((told) => told.split(' ')[1])
+    return broken(before, reportOf(promisesOfTypes(later, released)), later).map((told) => told.split(' ')[1])
   }
 
   test('a new field of a result needs a question mark, even if it may be undefined', () => {
@@ -166,27 +158,29 @@ describe('of a later source', () => {
   }
   let told: readonly string[]
   beforeAll(() => {
-    told = broken(released, later, ['exit code 0'], program)
+    told = broken(released, later, program)
   })
 
   test.each(breaks)('%s is a break', (_what, was, is) => {
     const name = was ?? [...parseReport(is ?? '').keys()][0] ?? ''
     const found = told.filter((text) => text.startsWith(`${name} `))
     expect(found).toHaveLength(1)
-    expect(found[0]).toContain(`show that in test/project/surface/waivers.ts for '${name}'`)
+    expect(found[0]).toContain('this line in test/project/surface/released.txt')
   })
 
   test('nothing else is, so that additions pass', () => {
-    expect(told).toHaveLength(breaks.length + 1)
+    expect(told).toHaveLength(breaks.length)
   })
 
-  test('a waiver that is not needed is told', () => {
-    expect(told.at(-1)).toContain("waives 'exit code 0', which is not broken")
-  })
-
-  test('the comparison leaves a waived break to the waiver’s program', () => {
-    const gone = new Map([...released].filter(([name]) => name !== 'exit code 5'))
-    expect(broken(released, gone, [], program)).toHaveLength(1)
-    expect(broken(released, gone, ['exit code 5'], program)).toEqual([])
+  test('a wanted break passes once the release has the line that the comparison prints', () => {
+    const edited = new Map(released)
+    for (const [was = '', verdict = ''] of told.map((text) => text.split('\n  '))) {
+      const is = verdict.startsWith('is now: ') ? verdict.slice('is now: '.length) : was
+      for (const [name, line] of parseReport(is)) {
+        if (verdict === 'is gone') edited.delete(name)
+        else edited.set(name, line)
+      }
+    }
+    expect(broken(edited, later, program)).toEqual([])
   })
 })

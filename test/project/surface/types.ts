@@ -14,34 +14,23 @@ type Direction = 'gives' | 'takes'
 export const wiringMembers: readonly string[] = ['connectCluster', 'serve', 'carry', 'dial', 'enter']
 const wiring = new RegExp(`^mandate/testing .*\\.(${wiringMembers.join('|')})$`)
 
-/** A promise of a type, with the declarations of its export, its member, its parameter, or the signature of its result. */
-export interface DeclaredLine extends PromiseLine {
-  readonly declarations: readonly ts.Node[]
-}
-
 /** A type that `released` has spelled out stays spelled out in that place, so that exporting it is an addition. */
-export function promisesOfTypes(program: ts.Program, released: Report, root?: string): readonly DeclaredLine[] {
+export function promisesOfTypes(program: ts.Program, released: Report): readonly PromiseLine[] {
   const checker = program.getTypeChecker()
-  const exported = exportsOf(program, root)
+  const exported = exportsOf(program)
   const types = exported.filter(({ symbol }) => symbol.flags & ts.SymbolFlags.Type)
   const bySymbol = new Map(types.map((one) => [one.symbol, one]))
   const byType = new Map(types.map((one) => [checker.getDeclaredTypeOfSymbol(one.symbol), one]))
   const spelledOut = placesIn(released)
-  const lines = new Map<string, DeclaredLine>()
+  const lines = new Map<string, PromiseLine>()
   const reached = { gives: new Set<Export>(), takes: new Set<Export>() }
   const waiting: (readonly [Export, Direction])[] = []
   /** The types that are being spelled out. One that contains itself is not entered again. */
   const entered = new Set<ts.Type>()
 
-  function add(
-    name: string,
-    way: Direction,
-    type: string,
-    declarations: readonly ts.Node[] = [],
-    isRequired = false,
-  ): void {
+  function add(name: string, way: Direction, type: string, isRequired = false): void {
     const before = lines.get(name)?.way ?? way
-    lines.set(name, { name, way: before === way ? way : 'gives and takes', type, declarations, isRequired })
+    lines.set(name, { name, way: before === way ? way : 'gives and takes', type, isRequired })
   }
 
   function reach(one: Export, direction: Direction): void {
@@ -67,9 +56,6 @@ export function promisesOfTypes(program: ts.Program, released: Report, root?: st
   function definitionOf(type: ts.Type, place: string, way: Direction): string {
     if (type.isUnion()) return unionOf(type, place, way)
     if (type.isIntersection() && type.types.some((part) => part.flags & ts.TypeFlags.String)) return 'string & object'
-    if (type.isIntersection() && type.types.some((part) => part.flags & ts.TypeFlags.Void)) {
-      return type.types.map((part) => textOf(part, place, way)).join(' & ')
-    }
     if (!isObject(type)) return printed(type)
     if (checker.isArrayType(type)) return withArguments(type.symbol.name, argumentsOf(type), `${place}[]`, way)
     if (checker.isTupleType(type)) {
@@ -122,9 +108,9 @@ export function promisesOfTypes(program: ts.Program, released: Report, root?: st
 
   function spellOut(type: ts.Type, place: string, way: Direction): void {
     addSignatures(type.getCallSignatures(), place, way)
-    for (const { keyType, type: value, declaration } of checker.getIndexInfosOfType(type)) {
+    for (const { keyType, type: value } of checker.getIndexInfosOfType(type)) {
       const name = `${place}[${printed(keyType)}]`
-      add(name, way, textOf(value, name, way), declaration && [declaration])
+      add(name, way, textOf(value, name, way))
     }
     for (const member of checker.getPropertiesOfType(type)) {
       if (isForeign(member) || member.name === 'prototype' || member.declarations?.some(isPrivate)) continue
@@ -133,7 +119,6 @@ export function promisesOfTypes(program: ts.Program, released: Report, root?: st
         name,
         way,
         wiring.test(name) ? 'object' : textOf(checker.getTypeOfSymbol(member), name, way),
-        member.declarations,
         (member.flags & ts.SymbolFlags.Optional) === 0,
       )
     }
@@ -145,9 +130,9 @@ export function promisesOfTypes(program: ts.Program, released: Report, root?: st
       const place = overload === 0 ? owner : `${owner}#${overload + 1}`
       for (const [index, parameter] of signature.parameters.entries()) {
         const name = `${place}(${index + 1})`
-        add(name, back, textOf(checker.getTypeOfSymbol(parameter), name, back), parameter.declarations)
+        add(name, back, textOf(checker.getTypeOfSymbol(parameter), name, back))
       }
-      add(`${place}()`, way, textOf(signature.getReturnType(), `${place}()`, way), [signature.getDeclaration()])
+      add(`${place}()`, way, textOf(signature.getReturnType(), `${place}()`, way))
     }
   }
 
@@ -172,7 +157,7 @@ export function promisesOfTypes(program: ts.Program, released: Report, root?: st
     const type = checker.getTypeOfSymbol(symbol)
     const isClass = (symbol.flags & ts.SymbolFlags.Class) !== 0
     const place = `${entry} ${isClass ? 'typeof ' : ''}${name}`
-    add(place, 'gives', definitionOf(type, place, 'gives'), symbol.declarations)
+    add(place, 'gives', definitionOf(type, place, 'gives'))
     const constructors = type
       .getConstructSignatures()
       .filter(({ declaration }) => !(declaration && isPrivate(declaration)))
@@ -183,7 +168,7 @@ export function promisesOfTypes(program: ts.Program, released: Report, root?: st
     for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
       const [{ entry, name, symbol }, way] = next
       const place = `${entry} ${name}`
-      add(place, way, definitionOf(checker.getDeclaredTypeOfSymbol(symbol), place, way), symbol.declarations)
+      add(place, way, definitionOf(checker.getDeclaredTypeOfSymbol(symbol), place, way))
     }
   }
 
