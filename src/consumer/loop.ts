@@ -333,7 +333,7 @@ export class Loop {
       this.#cursors.push(cursor)
       writer?.commits.add(cursor)
       // An offset that other consumers left may expire before the next message comes, so it gets its position now.
-      // An offset of release 0.3.0 has no partition count, so it is committed again with one.
+      // Old offsets lack the partition count, so they are committed again with one.
       if (stored?.isOurs !== true || stored.firstPartitions === undefined) cursor.refresh()
     }
     // A position at or behind the end needs no fetch, unless it belongs to a log that is gone.

@@ -19,8 +19,8 @@ const resetToEarliest = -2n
  * The metadata of an offset, which names the topic that the offset belongs to. Kafka deletes offsets with their topic,
  * but a slow loop may commit one afterwards. It names the cluster too, because a mirrored topic has another id and the
  * same offsets. Where topics have no ids, the landmark stands in. The next word is the topic that holds the offset's
- * position, if any. The last is the position's `firstPartitions`, in a form that is no name of a topic, so release
- * 0.3.0 ignores it.
+ * position, if any. The last is the position's `firstPartitions`, in a form that is no name of a topic. Old
+ * offsets lack it.
  */
 export function offsetMetadataOf(
   clusterId: string | undefined,

@@ -44,8 +44,8 @@ export type PastTerm = WithJson<{
    */
   readonly beganAt: bigint
   /**
-   * False if the start is not known, as it may be for a leader of 0.8.0 or another port. `beganAt` is then the time of
-   * the oldest lease record that compaction has left, and the term may have begun earlier.
+   * False if the start is not known, as it may be for old records or for a leader of another port. `beganAt` is then
+   * the time of the oldest lease record that compaction has left, and the term may have begun earlier.
    */
   readonly beganExact: boolean
   /** The time of the term's last lease record, in ms since 1970, by the same clock as `beganAt`. */

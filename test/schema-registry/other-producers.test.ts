@@ -212,7 +212,7 @@ describe('Avro', () => {
     expect(await (await codecOf('bytes')).decode(framed(1, value))).toEqual(Buffer.from(value))
   })
 
-  test('"bytes" with a length, as version 0.2.0 wrote it, is read', async () => {
+  test('"bytes" with a length, as old records have it, is read', async () => {
     const value = Buffer.alloc(200, 7)
     expect(await (await codecOf('bytes')).decode(framed(1, avsc.Type.forSchema('bytes').toBuffer(value)))).toEqual(
       value,

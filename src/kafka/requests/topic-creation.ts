@@ -36,8 +36,7 @@ const invalidReplicationFactor = 38
 
 /**
  * These settings limit what a starting process reads to the stored records and a little over an hour of markers and
- * tombstones. Without them everything works, but a start reads more. Earlier releases assume a retention of an hour at
- * least.
+ * tombstones. Without them everything works, but a start reads more.
  *
  * Shorter segments would speed starts up. But each segment takes two memory maps, and a broker whose cleaner has
  * stopped dies at 65,530 of them. With these times, a topic whose partitions are all busy needs a week for that.

@@ -83,7 +83,7 @@ const guessing =
   'Confluent\'s clients write the schema "bytes" without a length, and others with one. ' +
   "Until you choose, values are written with a length, and one that begins with its own length can be misread; set the option avroBytes to 'raw' or 'prefixed'"
 
-/** Without the option the length stays, because readers of released versions need it. */
+/** Without the option the length stays, because the topic's older records have one, and their readers need it. */
 function writtenBytes(prefixed: Buffer, form: BytesForm, warn: WarnOnce): Buffer {
   if (form === undefined) warn('bytes', guessing)
   return form === 'raw' ? afterLength(prefixed) : prefixed

@@ -15,8 +15,8 @@ import { batchOf, type Producer, SegmentWriter } from './segment-writer.js'
 
 export const weekMs: number = 7 * 86_400_000
 
-/** The growth settings with which release 0.3.0 makes its topics at the default lease. */
-export const settingsOfDurableRelease: Readonly<Record<string, string>> = {
+/** The growth settings of old topics, which keep markers for a day. The library never changes an existing topic. */
+export const oldTopicSettings: Readonly<Record<string, string>> = {
   'delete.retention.ms': '86400000',
   'segment.ms': '600000',
   'segment.bytes': `${16 * 1024 * 1024}`,

@@ -5,7 +5,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import { tell } from '../../support/form.js'
 import { type FrameProxy, startFrameProxy } from '../../support/frame-proxy.js'
 import { describeWithBrokers } from '../../support/kafka-suites.js'
-import { type AgingBroker, changeSettings, settingsOfDurableRelease, startAgingBroker } from './aged-topics.js'
+import { type AgingBroker, changeSettings, oldTopicSettings, startAgingBroker } from './aged-topics.js'
 import {
   agedCount,
   busyMember,
@@ -57,7 +57,7 @@ describeWithBrokers('topics that are a week old', () => {
     broker = await startAgingBroker()
     // Both use one role, and so one transactional id.
     for (const service of [current, older]) await foundService(callerOf(service))
-    await changeSettings(broker.brokers, Object.values(topicsOf(older)), settingsOfDurableRelease)
+    await changeSettings(broker.brokers, Object.values(topicsOf(older)), oldTopicSettings)
     await broker.age([...trafficOf(current, 10), ...olderTraffic])
   })
   afterAll(async () => {
@@ -69,7 +69,7 @@ describeWithBrokers('topics that are a week old', () => {
     expect(await startAll(callerOf(current), () => (call) => call())).toEqual(rightResults)
   })
 
-  test("with the settings of 0.3.0, each call succeeds although its first read outlasts the call's deadline", async () => {
+  test("with the settings of an old topic, each call succeeds although its first read outlasts the call's deadline", async () => {
     proxy = await startFrameProxy(broker.brokers)
     proxy.rule({ api: 'Fetch', times: Number.POSITIVE_INFINITY }, { do: 'delayAnswer', ms: fetchDelayMs })
     const caller = { ...callerOf(older), brokers: proxy.bootstrap, requestTimeoutMs, loadTimeoutMs: deadlineMs }
