@@ -24,7 +24,6 @@ export type {
   MethodTurn,
   MigrationsTo,
   MigrationTo,
-  Plain,
   ServedEntities,
   ServeOptions,
   ShapeBefore,

@@ -183,15 +183,8 @@ export type FailedMethodOf<M> = [keyof M] extends [never]
   ? FailedMethod
   : FailedMethod &
       {
-        [Name in keyof M & string]: Readonly<Record<'method', Name> & Record<'input', Plain<InputOf<M[Name]>[0]>>>
+        [Name in keyof M & string]: Readonly<Record<'method', Name> & Record<'input', InputOf<M[Name]>[0]>>
       }[keyof M & string]
-
-/** `T`, with an interface spelled out as an object type. Only that can be cast to `Record<string, unknown>`. @hidden */
-export type Plain<T> = T extends object
-  ? { [Key in keyof T]: T[Key] } extends T
-    ? { [Key in keyof T]: T[Key] }
-    : T
-  : T
 
 // `Known` is `M` again, as a `retry` before `methods` settles it too early. Generic wrappers need it inside the alias
 // `Checked`.

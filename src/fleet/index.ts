@@ -14,19 +14,15 @@ export type { PlannedMove } from './balance/dry-run.js'
 export type { Leftover } from './cleanup/leftover-rows.js'
 export type { Migration, ReversibleMigration } from './durable/migrations.js'
 export type {
-  Change,
   DurableOptions,
   EntityChange,
   EntityTurn,
   FailedMessage,
-  NamedChange,
   NamedTimer,
-  NamedTurn,
   ReceiveTurn,
   RetryPolicy,
   StateCodec,
   TimerOptions,
-  Turn,
   UpdateOptions,
 } from './durable/options.js'
 export type { FedMessages, FedRecord, FeedOptions, ToMessages } from './feeds/options.js'

@@ -1,6 +1,6 @@
 /** Messages and timers as the test of a service has them: by public imports, without a port and without real time. */
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { Fleet, type NamedTurn } from '../../src/fleet/index.js'
+import { type EntityTurn, Fleet } from '../../src/fleet/index.js'
 import { CoordinationClient } from '../../src/index.js'
 import { fakeEntity, fakeLeadership, ManualClock, MemoryCluster } from '../../src/testing/index.js'
 
@@ -14,7 +14,7 @@ function receive(
   seats: Pick<Fleet<undefined, never, Command>, 'message'>,
   seat: Seat,
   body: Command,
-  turn: NamedTurn,
+  turn: EntityTurn,
 ): void {
   seat.isHeld = body.kind === 'hold'
   if (body.kind === 'hold') turn.send(seats.message(turn.name, { kind: 'expire' }, { afterMs: body.forMs }))
@@ -36,7 +36,7 @@ describe('on a cluster in memory', () => {
       },
     })
     await clock.settle(seats.join())
-    const withSeat = async <T>(change: (seat: Seat, turn: NamedTurn) => T): Promise<T> => {
+    const withSeat = async <T>(change: (seat: Seat, turn: EntityTurn) => T): Promise<T> => {
       await using seat = await seats.open('12A')
       return await seat.update(change)
     }

@@ -122,31 +122,6 @@ export interface DurableOptions<Stored, Body = unknown> {
   readonly cacheBytes?: number | undefined
 }
 
-/**
- * The second argument of an update's function. It lets the function write records in the same transaction as the state.
- *
- * @deprecated Use `EntityTurn`, or `Pick<EntityTurn, 'send' | 'signal'>` for a turn that a test makes.
- */
-export interface Turn {
-  /** Adds records to the turn. They are committed with the state, or not at all. @throws `CONFIG` for a bad record */
-  send<Value>(records: Sendable<Value>): void
-  /**
-   * Aborts if the turn is cancelled while its function runs, for example because this process has lost the entity. Pass
-   * it to whatever the function awaits.
-   */
-  readonly signal: AbortSignal
-}
-
-/**
- * A `Turn` that also has the name of its entity.
- *
- * @deprecated Use `EntityTurn`.
- */
-export interface NamedTurn extends Turn {
-  /** The name of the entity whose turn this is. */
-  readonly name: string
-}
-
 /** When a named timer is due. Give exactly one of the two fields. */
 export type TimerOptions =
   | {
@@ -172,7 +147,16 @@ export interface NamedTimer<Body = unknown> {
 }
 
 /** The `turn` that `update` passes to its function. All that it does is committed with the state, or not at all. */
-export interface EntityTurn<Body = unknown> extends NamedTurn {
+export interface EntityTurn<Body = unknown> {
+  /** The name of the entity whose turn this is. */
+  readonly name: string
+  /**
+   * Aborts if the turn is cancelled while its function runs, for example because this process has lost the entity. Pass
+   * it to whatever the function awaits.
+   */
+  readonly signal: AbortSignal
+  /** Adds records to the turn. They are committed with the state, or not at all. @throws `CONFIG` for a bad record */
+  send<Value>(records: Sendable<Value>): void
   /**
    * Sets the entity's timer of this name, and replaces an earlier one. When the timer is due, the entity gets `body`.
    * An entity may have 100 named timers. They need a fleet that is owned by partition, as a definition's is.
@@ -210,20 +194,6 @@ export type ReceiveTurn<Body = unknown> = EntityTurn<Body> & {
    */
   readonly attempt: number
 }
-
-/**
- * The function of an update, with a `Turn`.
- *
- * @deprecated Use `EntityChange`.
- */
-export type Change<Stored, Answer> = (state: Stored, turn: Turn) => Answer | PromiseLike<Answer>
-
-/**
- * A `Change` that may also read `turn.name`.
- *
- * @deprecated Use `EntityChange`.
- */
-export type NamedChange<Stored, Answer> = (state: Stored, turn: NamedTurn) => Answer | PromiseLike<Answer>
 
 /**
  * The function of an update. It changes `state` in place, and returns the update's result. It may pass its turn to

@@ -1,9 +1,15 @@
 /** Implements `Fleet.backlog`: adds up what the live members have published about their messages. */
-import { type MessageReport, mostDueOf } from '../../format/fleet/message-report.js'
+import { type DueEntity, type MessageReport, mostDueOf } from '../../format/fleet/message-report.js'
 import type { MemberStatus } from './status.js'
 
 /** The result of `Fleet.backlog`. */
 export interface Backlog extends MessageReport {
+  /** About how many of the pending messages are due, including those behind a failing one. */
+  readonly due: number
+  /** The five entities with the most due messages, among those that have at least 100. */
+  readonly mostDue: readonly DueEntity[]
+  /** The number of entities that wait by the retry policy or by `turn.postpone`. */
+  readonly paused: number
   /** False if some partition was not counted, because it has no live owner or its owner has not reported on it yet. */
   readonly isComplete: boolean
 }

@@ -80,12 +80,12 @@ export interface MemberStatus {
    * True if the member has too much load, so that new entities go to others. That begins above a smoothed load of 0.85
    * and ends below 0.70, so a saturated member may show a lower `load` than one that is not.
    */
-  readonly isSaturated?: boolean
+  readonly isSaturated: boolean
   /**
    * How many bytes the member's entities and shards send and read per second, with the HTTP requests that `forward`
    * lets in for them. An idle member reports 0 if that is below 64 KiB.
    */
-  readonly bytesPerSecond?: number
+  readonly bytesPerSecond: number
   /** True if the member has too much load, and no other member can take any of it. The fleet needs more members. */
   readonly isStranded: boolean
   /** If `isStranded` is true, the entity that causes the most load on this member. */

@@ -15,6 +15,8 @@ import type { Page, View } from './chromium.js'
 import { Chromium, describeWithChromium } from './chromium.js'
 import { away, FakeClient, pastTerm } from './fake-client.js'
 
+const unstrained = { isSaturated: false, isStranded: false, bytesPerSecond: 0 }
+
 const hostile = `<img src=x onerror="document.title='owned'">`
 const quotes = `" onfocus="document.title='owned'" autofocus x="`
 const phone: View = { width: 375, height: 800, isPhone: true }
@@ -162,7 +164,7 @@ describeWithChromium('the page', () => {
     const client = new FakeClient()
     client.set('tenants/pod', { state: 'expired', holder: 'pod', roster: [] })
     const { url } = await start(client, async () => [
-      { memberId: 'pod', state: 'expired', weight: 1, owned: 7, load: 0, isStranded: false },
+      { memberId: 'pod', state: 'expired', weight: 1, owned: 7, load: 0, ...unstrained },
     ])
     const page = await open(`${url}?role=tenants/pod`)
     expect(await page.until(`${text('#role-findings')}.includes('Live members') && ${text('#role')}`)).not.toContain(
@@ -425,7 +427,7 @@ describeWithChromium('the page', () => {
     const client = variety()
     client.set('tenants/pod', { holder: 'pod', roster: [] })
     const { url } = await start(client, async () => [
-      { memberId: 'pod', state: 'live', weight: 1, owned: 7, load: 0, isStranded: false },
+      { memberId: 'pod', state: 'live', weight: 1, owned: 7, load: 0, ...unstrained },
     ])
     const page = await open(`${url}${path}`, view)
     await page.until(path === '' ? `${rows} === 9` : "document.querySelectorAll('#role-terms tr').length > 0")
@@ -443,7 +445,7 @@ describeWithChromium('the page', () => {
   test('shows a saturated member, its bytes, and work that nobody serves', async () => {
     const client = new FakeClient()
     for (const pod of ['a', 'b']) client.set(`tenants/${pod}`, { holder: pod, roster: [] })
-    const common = { weight: 1, owned: 0, load: 0.75, isStranded: false }
+    const common = { weight: 1, owned: 0, load: 0.75, ...unstrained }
     const { url } = await start(client, async () => [
       { ...common, memberId: 'a', state: 'live', isSaturated: true, bytesPerSecond: 789 },
       { ...common, memberId: 'b', state: 'draining', unserved: 'the partitions' },

@@ -1,6 +1,6 @@
 /** A random fleet is exported and imported. Members of the copy then judge it against what was done to the original. */
 import { expect, test } from 'vitest'
-import { Fleet, type NamedTurn } from '../../../src/fleet/index.js'
+import { type EntityTurn, Fleet } from '../../../src/fleet/index.js'
 import { clock, cluster, failure, freshCluster, newClient, withDelays } from '../../support/memory.js'
 import { copyTopic, exported, imported, importing } from './backups.js'
 
@@ -22,7 +22,7 @@ const names = ['a', 'eu/b', 'Zoë', '😀', 'line\nbreak', '"', 'f', 'g']
 const codec = { encode: ({ bytes }: State) => bytes, decode: (bytes: Uint8Array) => ({ bytes: Buffer.from(bytes) }) }
 const below = (limit: number): number => Math.floor(clock.random() * limit)
 
-function fleetOf(name: string, partitions: number, receive?: (state: State, body: unknown, turn: NamedTurn) => void) {
+function fleetOf(name: string, partitions: number, receive?: (state: State, body: unknown, turn: EntityTurn) => void) {
   const client = newClient()
   const migrations = [(): never => expect.unreachable('The shape was lost')]
   const durable = { initial: () => ({ bytes: Buffer.of(0) }), codec, migrations, idMs, partitions, receive }

@@ -2,7 +2,7 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
-import type { Change, DurableEntity } from '../../../src/fleet/index.js'
+import type { DurableEntity, EntityChange } from '../../../src/fleet/index.js'
 import { clock, pause, useCluster, withOrders } from '../../support/memory.js'
 import { balanceOf, debit, joined, outcomes, type Wallet, wallet } from './wallets.js'
 
@@ -125,16 +125,16 @@ function abortedAfter(ms: number): AbortSignal {
 
 describe('a returned state', () => {
   type State = Wallet & { items: number[] }
-  async function warningsOf(change: Change<never, unknown>, state: object): Promise<readonly string[]> {
+  async function warningsOf(change: EntityChange<never, unknown>, state: object): Promise<readonly string[]> {
     const a = await joined('a', { initial: () => state as Wallet })
     for (const [name, id] of [['acme'], ['acme', 'x'], ['other']]) {
-      await clock.settle((await wallet(a, name)).update(change as Change<Wallet, unknown>, { id }))
+      await clock.settle((await wallet(a, name)).update(change as EntityChange<Wallet, unknown>, { id }))
     }
     return a.warnings
   }
   const once = [expect.stringMatching(/'acme' of 'wallets' returned a changed copy/)]
 
-  test.each<Change<State, unknown>>([
+  test.each<EntityChange<State, unknown>>([
     (state) => ({ ...state, balance: 5 }),
     async (state) => ({ ...state, balance: 5, more: 1 }),
     ({ items, balance }) => ({ items: [...items, 2], balance }),
@@ -166,7 +166,7 @@ describe('a returned state', () => {
     expect(await warningsOf((list: number[]) => [...list, 2], [1])).toEqual(once)
   })
 
-  test.each<Change<State, unknown>>([
+  test.each<EntityChange<State, unknown>>([
     (state) => state,
     (state) => ({ ...state }),
     (state) => structuredClone(state),

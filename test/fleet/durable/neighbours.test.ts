@@ -1,7 +1,7 @@
 /** Updates share queues and timers. None of them gets the async context or the error of another. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, test } from 'vitest'
-import type { DurableEntity, Turn } from '../../../src/fleet/index.js'
+import type { DurableEntity, EntityTurn } from '../../../src/fleet/index.js'
 import { clock, useCluster, withOrders } from '../../support/memory.js'
 import { debit, joined, outcomes, type PodOptions, type Wallet, wallet } from './wallets.js'
 
@@ -29,7 +29,7 @@ test('the codec of an update that had to wait for other entities runs in the con
 
 test('functions that time out together are each aborted in the context of their own caller', async () => {
   const seen: unknown[] = []
-  const hang = (_: Wallet, { signal }: Turn): Promise<never> =>
+  const hang = (_: Wallet, { signal }: EntityTurn): Promise<never> =>
     new Promise(() => signal.addEventListener('abort', () => seen.push(request.getStore())))
   const entities = await loaded(2, { timeoutMs: 1_000 })
   await outcomes(entities.map((one) => request.run(one.name, () => one.update(hang))))

@@ -1,7 +1,7 @@
 /** Writes above a real broker's `socket.request.max.bytes`. */
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
-import { Fleet, type Turn } from '../../../src/fleet/index.js'
+import { type EntityTurn, Fleet } from '../../../src/fleet/index.js'
 import { eventually } from '../../support/eventually.js'
 import { describeWithOwnKafka, freshName } from '../../support/kafka-suites.js'
 import { useLiveClients } from '../../support/live.js'
@@ -21,7 +21,7 @@ describeWithOwnKafka(
       await makeTopics(cluster().bootstrap, [{ topic, numPartitions: 8 }])
       const huge = { topic, messages: [{ value: Buffer.alloc(5_000_000) }] }
       const received: string[] = []
-      const receive = (_: { count: number }, body: string, turn: Turn): void => {
+      const receive = (_: { count: number }, body: string, turn: EntityTurn): void => {
         received.push(body)
         turn.send(huge)
       }

@@ -1,6 +1,6 @@
 /** State that a function leaves unchanged keeps its stored bytes, whoever encoded them. */
 import { describe, expect, test } from 'vitest'
-import type { StateCodec, Turn } from '../../../src/fleet/index.js'
+import type { EntityTurn, StateCodec } from '../../../src/fleet/index.js'
 import { avroRecord } from '../../schema-registry/orders.js'
 import { StubRegistry } from '../../schema-registry/stub.js'
 import { clock, cluster, useCluster, values, withOrders } from '../../support/memory.js'
@@ -9,7 +9,7 @@ import { debit, joined, outcomes, overwrite, type Pod, stateTopic, stored, type 
 useCluster(withOrders)
 
 const read = ({ balance }: Wallet): number => balance
-const readAndSend = (state: Wallet, turn: Turn): number => debit(0)(state, turn)
+const readAndSend = (state: Wallet, turn: EntityTurn): number => debit(0)(state, turn)
 
 /** Reads in each way, singly and in one write. Returns the different values that the topic has had for the entity. */
 async function valuesAfterReads(member: Pod, balance: number): Promise<ReadonlySet<string | undefined>> {

@@ -1,7 +1,7 @@
 /** The guarantees of `update` in one process, and its limits. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { describe, expect, test } from 'vitest'
-import type { Turn } from '../../../src/fleet/index.js'
+import type { EntityTurn } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import type { GuardedMessage } from '../../../src/index.js'
 import { aborted } from '../../support/aborted.js'
@@ -60,7 +60,7 @@ describe('updates', () => {
   test('a throw leaves neither state nor records, and a read writes nothing', async () => {
     const acme = await wallet(await joined('a'))
     const own = new Error('mine')
-    const spoil = (state: Wallet, turn: Turn): never => {
+    const spoil = (state: Wallet, turn: EntityTurn): never => {
       debit(10)(state, turn)
       throw own
     }
@@ -87,7 +87,7 @@ describe('updates', () => {
 
   test('a record that is too large for its topic is not blamed on a neighbour', async () => {
     const acme = await wallet(await joined('a'))
-    const sending = (message: GuardedMessage) => (_: Wallet, turn: Turn) =>
+    const sending = (message: GuardedMessage) => (_: Wallet, turn: EntityTurn) =>
       turn.send({ topic: 'orders', messages: [message] })
     const all = (bad: GuardedMessage): Promise<unknown[]> =>
       outcomes([debit(1), sending(bad)].map((change) => acme.update<unknown>(change)))
@@ -163,7 +163,7 @@ describe('updates', () => {
     const acme = await wallet(await joined('a'))
     const caller = new AbortController()
     const { signal } = caller
-    const heeding = (state: Wallet, turn: Turn): Promise<unknown> =>
+    const heeding = (state: Wallet, turn: EntityTurn): Promise<unknown> =>
       new Promise((resolve) => turn.signal.addEventListener('abort', () => resolve(debit(2)(state, turn))))
     await balanceOf(acme)
     const calls = [debit(1), heeding, debit(4)].map((change) => acme.update<unknown>(change, { signal }))

@@ -1,5 +1,5 @@
 /** Members of the durable fleet `wallets` on the cluster in memory. */
-import type { DurableEntity, DurableOptions, FleetOptions, Turn } from '../../../src/fleet/index.js'
+import type { DurableEntity, DurableOptions, EntityTurn, FleetOptions } from '../../../src/fleet/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { keyPartition } from '../../../src/format/partition.js'
 import type { ClientOptions, CoordinationClient } from '../../../src/index.js'
@@ -47,7 +47,7 @@ export function wallet({ fleet }: Pod, name = 'acme'): Promise<DurableEntity<Wal
   return clock.settle(fleet.open(name))
 }
 
-export function debit(amount: number, topic = 'orders'): (state: Wallet, turn: Turn) => number {
+export function debit(amount: number, topic = 'orders'): (state: Wallet, turn: EntityTurn) => number {
   return (state, turn) => {
     if (state.balance < amount) throw new Error('Not enough money')
     state.balance -= amount

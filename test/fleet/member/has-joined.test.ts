@@ -32,7 +32,7 @@ test('stays true during a drain, and ends with a decommission', async () => {
   await until(() => !one.fleet.health().isReady)
   expect(one.fleet.health().hasJoined).toBe(true)
   await clock.settle(two.fleet.drain('one', { forGood: true }))
-  await until(() => one.fleet.health().hasJoined === false)
+  await until(() => !one.fleet.health().hasJoined)
 })
 
 test('ends when a later process has the member id', async () => {

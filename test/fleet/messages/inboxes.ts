@@ -1,6 +1,6 @@
 /** Members of the fleet `wallets` whose entities note the bodies that they receive, on the cluster in memory. */
 import { internalsOf, type MessageStats } from '../../../src/client/internals.js'
-import type { NamedTurn } from '../../../src/fleet/index.js'
+import type { EntityTurn } from '../../../src/fleet/index.js'
 import type { Leadership } from '../../../src/index.js'
 import { clock, newClient, values } from '../../support/memory.js'
 import { type Pod, type PodOptions, stored, type Wallet } from '../durable/wallets.js'
@@ -9,7 +9,7 @@ import { member } from '../partitions/pods.js'
 export type Receive = NonNullable<PodOptions['receive']>
 
 /** Counts the message in the balance, and writes `NAME:BODY` to `orders`. */
-export function note(state: Wallet, body: unknown, turn: NamedTurn): void {
+export function note(state: Wallet, body: unknown, turn: EntityTurn): void {
   state.balance += 1
   turn.send({ topic: 'orders', messages: [{ value: `${turn.name}:${body}` }] })
 }

@@ -1,14 +1,11 @@
 /** The type of a message's body. The compiler judges these, when it builds the tests. */
 import { expect, expectTypeOf, test } from 'vitest'
 import {
-  type Change,
   type DurableOptions,
+  type EntityChange,
   type EntityTurn,
   Fleet,
-  type NamedChange,
-  type NamedTurn,
   type ReceiveTurn,
-  type Turn,
 } from '../../../src/fleet/index.js'
 import { fakeEntity } from '../../../src/testing/index.js'
 import { newClient, useCluster } from '../../support/memory.js'
@@ -74,7 +71,7 @@ test('a sender without `receive` takes any body, unless it names the type', () =
 })
 
 test("a fake entity takes the fleet's option `durable`", async () => {
-  const receive = (_state: Account, _body: Command, _turn: NamedTurn): void => {}
+  const receive = (_state: Account, _body: Command, _turn: EntityTurn): void => {}
   const durable: DurableOptions<Account, Command> = { initial, receive }
   const balance = await fakeEntity({ name: 'bob', durable }).update((state) => state.balance)
   expectTypeOf(balance).toBeNumber()
@@ -140,16 +137,14 @@ test('a migration takes a parameter of any type, or of none', () => {
   expect(durable.migrations).toHaveLength(6)
 })
 
-test('functions that are typed as in release 0.4.0 still fit', async () => {
-  const change: Change<Account, number> = ({ balance }) => balance
-  const named: NamedChange<Account, string> = (_state, turn) => turn.name
-  const receive = (_state: Account, _body: Command, _turn: Turn): void | Promise<void> => {}
+test('functions that are declared apart fit an update, also if they take a part of the turn', async () => {
+  const change: EntityChange<Account, number> = ({ balance }) => balance
+  const named = (_state: Account, turn: Pick<EntityTurn, 'name'>): string => turn.name
+  const receive = (_state: Account, _body: Command, _turn: EntityTurn): void | Promise<void> => {}
   const durable: DurableOptions<Account, Command> = { initial, receive }
   const forAnyBody: DurableOptions<Account> = { initial }
   expectTypeOf(durable).toExtend<DurableOptions<Account, never>>()
   expectTypeOf(forAnyBody).toExtend<DurableOptions<Account, Command>>()
-  const handMade: NamedTurn = { name: 'bob', send() {}, signal: new AbortController().signal }
-  expect([change(initial(), handMade), named(initial(), handMade)]).toEqual([100, 'bob'])
   const entity = fakeEntity({ name: 'bob', durable })
   expect([await entity.update(change), await entity.update(named)]).toEqual([100, 'bob'])
   await entity.update((state, turn) => receive(state, { kind: 'credit', amount: 1 }, turn))

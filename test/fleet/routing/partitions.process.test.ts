@@ -56,7 +56,7 @@ test('a gateway sends each request straight to the owner', async () => {
   expect([entitiesAt(a), entitiesAt(b)]).toEqual([[0, 1].map(nameIn), [2, 3].map(nameIn)])
 })
 
-test.each<[string, (pods: { a: Pod; edge: Pod }) => Promise<void>]>([
+test.each<[string, (pods: { a: Pod; edge: Pod }) => Promise<unknown>]>([
   ['is moved', ({ edge }) => edge.fleet.move(ofA, { to: 'b' })],
   ['is drained', ({ edge }) => edge.fleet.drain('a')],
   ['goes with a member that leaves', ({ a }) => a.fleet.leave()],

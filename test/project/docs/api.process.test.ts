@@ -36,7 +36,7 @@ test('the API reference is up to date, and each property has a description', () 
 
 /** The exports with `@hidden`. They stay promised like all others. */
 const hidden: Readonly<Record<string, readonly string[]>> = {
-  'mandate/entities': ['Checked', 'InputWithoutType', 'JsonPart', 'Plain', 'ShapeBefore'],
+  'mandate/entities': ['Checked', 'InputWithoutType', 'JsonPart', 'ShapeBefore'],
   'mandate/testing': [
     'EnlistedPartition',
     'FetchedBatch',

@@ -2,7 +2,7 @@
 import { expect } from 'vitest'
 import { isCoordinationError } from '../../../src/base/errors.js'
 import { sleep } from '../../../src/base/runtime.js'
-import { type DurableEntity, Fleet, type FleetOptions, type Turn } from '../../../src/fleet/index.js'
+import { type DurableEntity, type EntityTurn, Fleet, type FleetOptions } from '../../../src/fleet/index.js'
 import type { ClientOptions } from '../../../src/index.js'
 import { pause, record, values } from '../../support/memory.js'
 import type { Actor, Start } from './row.js'
@@ -20,7 +20,7 @@ export const options: Partial<ClientOptions> = { leaseMs, partitions: 1 }
 export const takeoverMs: number = 3 * leaseMs
 const pollMs = 250
 
-export function enter(state: Ledger, entry: string, turn: Turn): void {
+export function enter(state: Ledger, entry: string, turn: EntityTurn): void {
   state.entries.push(entry)
   turn.send(record(entry))
 }

@@ -47,7 +47,7 @@ function placementRows(owner: string, more: LedgerOptions): readonly Row[] {
     {
       ...common,
       name: 'open and an update with an id apply it once',
-      covers: ['Fleet.open', 'DurableEntity.update', 'OwnedEntity.close', 'Turn.send'],
+      covers: ['Fleet.open', 'DurableEntity.update', 'OwnedEntity.close', 'EntityTurn.send'],
       trial: () => ({
         operation: async (actor) => await add(actor, await joined(actor, more), 'a', 'id'),
         judge: (start) => expectEntries(start, { alice: ['a'] }),

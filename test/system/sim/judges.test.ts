@@ -1,7 +1,7 @@
 /** Rare orders of events that the manual allows, and in which a judge or the network once blamed the library. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
-import type { NamedTurn } from '../../../src/fleet/index.js'
+import type { EntityTurn } from '../../../src/fleet/index.js'
 import { encodeKey, encodeLease, FencingToken, type Leadership, parseMemberId, parseRole } from '../../../src/index.js'
 import type { Passage } from '../../../src/testing/memory/channel.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
@@ -67,8 +67,8 @@ test.each([
   const world = { ...machine(), history, isWhole: true, isByPartition: false }
   const vices = { draw: () => 'hangs', indulge: () => deferred().promise }
   const updater = new Updater(world as never, world.process, 'plain', undefined as never, vices as never)
-  const turn = { signal: isCutOff ? AbortSignal.abort() : new AbortController().signal } as NamedTurn
-  const update = (change: (state: object, turn: NamedTurn) => unknown) => change({ calls: [] }, turn)
+  const turn = { signal: isCutOff ? AbortSignal.abort() : new AbortController().signal } as EntityTurn
+  const update = (change: (state: object, turn: EntityTurn) => unknown) => change({ calls: [] }, turn)
   for (let call = 0; call < 2; call++) void updater.update({ name: 'e', term: 1n, update } as never)
   expect(history.violations).toEqual(violations)
 })

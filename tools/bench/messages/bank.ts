@@ -1,7 +1,7 @@
 /** A member whose accounts receive debits and credits. An account may be overdrawn, so the order changes no balance. */
 import { setTimeout as delay } from 'node:timers/promises'
 import type { ClientInternals } from '../../../src/client/internals.js'
-import type { Fleet, NamedTurn } from '../../../src/fleet/index.js'
+import type { EntityTurn, Fleet } from '../../../src/fleet/index.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import { type Account, type DurableStage, memberClientOn, newAccount } from '../durable/accounts.js'
 import { loadFleet, loadInternals } from '../measure.js'
@@ -21,10 +21,10 @@ export interface Bank {
 /** It has default options, and has not joined yet. `credited` is called within `receive`, so before the commit, and may throw or wait. */
 export async function bankOn(
   stage: DurableStage,
-  credited?: (name: string, turn: NamedTurn) => unknown,
+  credited?: (name: string, turn: EntityTurn) => unknown,
   isAsync = false,
 ): Promise<Bank> {
-  const receive = (state: Account, { amount, to }: Booking, turn: NamedTurn): Promise<void> | undefined => {
+  const receive = (state: Account, { amount, to }: Booking, turn: EntityTurn): Promise<void> | undefined => {
     state.balance += to === undefined ? amount : -amount
     if (to !== undefined) return void turn.send(fleet.message(to, { amount }))
     const waiting = credited?.(turn.name, turn)

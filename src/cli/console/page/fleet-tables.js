@@ -79,7 +79,7 @@ export function membersContent({ fleet, order }, { members, isUnserved }) {
         badge(stateOf(member)),
         lastHeard(member),
         isAlive(member) ? gauge(member.load) : undefined,
-        isAlive(member) ? member.bytesPerSecond?.toLocaleString() : undefined,
+        isAlive(member) ? member.bytesPerSecond.toLocaleString() : undefined,
         member.owned.toLocaleString(),
         String(member.weight),
         ...[member.address, versionOf(member), member.location].map((text) => text && shownName(text)),

@@ -1,5 +1,5 @@
 /** What a call does to a wallet, and what its errors mean. Updates and methods share it. */
-import type { Turn } from '../../../../src/fleet/index.js'
+import type { EntityTurn } from '../../../../src/fleet/index.js'
 import { isCoordinationError } from '../../../../src/index.js'
 import { type Answer, type Booking, type Call, type Verdict, walletTopics } from '../wallets/workload.js'
 import { note, task } from './setup.js'
@@ -31,7 +31,7 @@ const expectedCodes: readonly string[] = [
 
 export function book(
   state: State,
-  turn: Pick<Turn, 'send'>,
+  turn: Pick<EntityTurn, 'send'>,
   { id, attempt, wallet, kind, amount, refusal }: Call & Pick<Booking, 'attempt'>,
 ): Verdict {
   if (kind === 'read') return { result: 'done', ...state }

@@ -1,5 +1,5 @@
 /** A pod that turns the orders of the feed into messages, and receives those of its wallets. */
-import { Fleet, type NamedTurn, type ReceiveTurn, type Shard } from '../../../../src/fleet/index.js'
+import { type EntityTurn, Fleet, type ReceiveTurn, type Shard } from '../../../../src/fleet/index.js'
 import type { GuardedRecord } from '../../../../src/index.js'
 import { feedPartitions, feedTopic, type Posting, type Step, transferIdOf } from '../transfers/workload.js'
 import { walletTopics } from '../wallets/workload.js'
@@ -19,7 +19,7 @@ function messageOf(body: Step): GuardedRecord {
   return fleet.message(body.step === 'debit' ? body.from : body.to, body, { afterMs: body.afterMs[body.step] })
 }
 
-function book(state: State, body: Step, turn: NamedTurn): void {
+function book(state: State, body: Step, turn: EntityTurn): void {
   const { id, step, amount } = body
   const post = (posting: Posting): void =>
     turn.send({ topic: walletTopics.ledger, messages: [{ key: turn.name, value: JSON.stringify(posting) }] })

@@ -1,5 +1,5 @@
 /** Serves durable wallets over HTTP. Any pod takes a request, and `forward` brings it to the owner. */
-import { Fleet, type Turn } from '../../../../src/fleet/index.js'
+import { type EntityTurn, Fleet } from '../../../../src/fleet/index.js'
 import type { Answer, Attempt, Verdict } from '../wallets/workload.js'
 import { book, Refusal, TooLate } from './booking.js'
 import { task } from './setup.js'
@@ -10,12 +10,12 @@ const fleet = new Fleet({ ...fleetOptions, address: `http://127.0.0.1:${task.por
 
 async function update(attempt: Attempt): Promise<Answer> {
   let hasRun = false
-  const change = (state: State, turn: Turn): Verdict => {
+  const change = (state: State, turn: EntityTurn): Verdict => {
     if (Date.now() > attempt.notAfter) throw new TooLate()
     hasRun = true
     return book(state, turn, attempt)
   }
-  const slowly = async (state: State, turn: Turn): Promise<Verdict> => {
+  const slowly = async (state: State, turn: EntityTurn): Promise<Verdict> => {
     await briefly()
     await hangOf(attempt.wallet)
     const verdict = change(state, turn)

@@ -152,7 +152,7 @@ export class FleetLife {
   }
 
   /** Asks as an operator, and goes on if that is refused, or if this process dies. */
-  async operate(what: string, ask: (fleet: FleetLife['fleet']) => Promise<void>): Promise<void> {
+  async operate(what: string, ask: (fleet: FleetLife['fleet']) => Promise<unknown>): Promise<void> {
     await Promise.race([this.call(what, ask(this.fleet)), this.process.ended])
   }
 

@@ -9,7 +9,7 @@ import type { FleetWorld } from './world.js'
 function operate(
   world: FleetWorld,
   what: string,
-  ask: (fleet: FleetLife['fleet'], member: string) => Promise<void>,
+  ask: (fleet: FleetLife['fleet'], member: string) => Promise<unknown>,
 ): (() => void) | undefined {
   const running = world.living.filter(({ process }) => process.isRunning)
   const [operator, member] = [oneOf(world, running), oneOf(world, world.living)?.client.memberId]

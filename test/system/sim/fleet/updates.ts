@@ -3,7 +3,7 @@
  * each answer shows all that it rests on.
  */
 import { sleep } from '../../../../src/base/runtime.js'
-import type { NamedTurn, Updatable } from '../../../../src/fleet/index.js'
+import type { EntityTurn, Updatable } from '../../../../src/fleet/index.js'
 import { isCoordinationError } from '../../../../src/index.js'
 import type { SimulatedProcess } from '../../../support/simulated-process.js'
 import { type Applied, truncated, type Version } from './codecs.js'
@@ -31,7 +31,7 @@ export class Updater {
   readonly #post: Post
   readonly #vices: Vices
   /** By entity and term, the last call whose function has begun. */
-  readonly #last = new Map<string, { readonly number: number; readonly turn: NamedTurn; isRunning: boolean }>()
+  readonly #last = new Map<string, { readonly number: number; readonly turn: EntityTurn; isRunning: boolean }>()
 
   constructor(world: FleetWorld, process: SimulatedProcess, version: Version, post: Post, vices: Vices) {
     this.#world = world
@@ -59,7 +59,7 @@ export class Updater {
     const number = history.updates.push(call) - 1
     const pauseMs = this.#happens(0.03) ? 3_000 : this.#happens(0.2) ? 50 : 0
     const vice = this.#vices.draw(0.015)
-    const change = (state: Applied, turn: NamedTurn): number[] | Promise<number[]> => {
+    const change = (state: Applied, turn: EntityTurn): number[] | Promise<number[]> => {
       const end = this.#begin(`${entity.name} ${entity.term}`, number, call, turn)
       const apply = (): number[] => {
         end()
@@ -107,7 +107,7 @@ export class Updater {
     return this.#happens(0.6) ? String(updates.length).padEnd(150, '.') : undefined
   }
 
-  #begin(term: string, number: number, call: UpdateCall, turn: NamedTurn): () => void {
+  #begin(term: string, number: number, call: UpdateCall, turn: EntityTurn): () => void {
     const { violations } = this.#world.history
     const before = this.#last.get(term)
     // Two lives of an entity can share a term: that of its partition, or its own after a `forget`. A function that the

@@ -1,6 +1,6 @@
 /** The users of messages in one process: its `receive`, and all that send. */
 import { sleep } from '../../../../../src/base/runtime.js'
-import type { NamedTurn, Ownership, ReceiveTurn } from '../../../../../src/fleet/index.js'
+import type { EntityTurn, Ownership, ReceiveTurn } from '../../../../../src/fleet/index.js'
 import { type GuardedRecord, isCoordinationError } from '../../../../../src/index.js'
 import { aborted } from '../../../../support/aborted.js'
 import type { Applied } from '../codecs.js'
@@ -73,7 +73,7 @@ export class Post {
   }
 
   /** May send messages with the update of this turn. */
-  sendIn(turn: NamedTurn, cause: string): void {
+  sendIn(turn: EntityTurn, cause: string): void {
     while (this.#happens(0.25)) for (const record of this.#draw(turn.name, cause)) turn.send(record)
   }
 
