@@ -74,7 +74,7 @@ test('a wrapper that passes all six type parameters on still narrows', () => {
   expect(Logs.name).toBe('logs')
 })
 
-test('giveUp narrows the input, can cast an interface to a record, and can check that it has handled each method', () => {
+test('giveUp narrows the input, and can check that it has handled each method', () => {
   const Logs = defineEntity({
     name: 'logs',
     initial,
