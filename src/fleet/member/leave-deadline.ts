@@ -1,5 +1,4 @@
 /** Divides the timeout of `leave` into three steps: handles may still send, `finish` runs, the member is removed. */
-import { msFromZero } from '../../base/option-rules.js'
 import type { Timer } from '../../base/runtime.js'
 import type { Services } from '../../client/internals.js'
 
@@ -13,7 +12,7 @@ const afterPreparationMs = 5_000
 const afterBarePreparationMs = 3_000
 
 export class LeaveDeadline {
-  readonly #services: Pick<Services, 'runtime' | 'diagnostics'>
+  readonly #services: Pick<Services, 'runtime'>
   readonly #preparation = new AbortController()
   readonly #barePreparation = new AbortController()
   readonly #work = new AbortController()
@@ -22,7 +21,7 @@ export class LeaveDeadline {
   readonly #timers: Timer[] = []
   #graceMs = longestGraceMs
 
-  constructor(services: Pick<Services, 'runtime' | 'diagnostics'>) {
+  constructor(services: Pick<Services, 'runtime'>) {
     this.#services = services
   }
 
@@ -54,15 +53,10 @@ export class LeaveDeadline {
     return this.#membership.signal
   }
 
-  /**
-   * Makes `leave` end within `timeoutMs`, unless an earlier call set a sooner end. An invalid value is
-   * replaced by the default, because `leave` must not throw.
-   */
+  /** Makes `leave` end within `timeoutMs`, unless an earlier call set a sooner end. */
   limitTo(timeoutMs: number = defaultMs): void {
     const { runtime } = this.#services
-    if (!msFromZero.fits(timeoutMs)) {
-      this.limitTo(defaultMs)
-    } else if (timeoutMs !== Number.POSITIVE_INFINITY) {
+    if (timeoutMs !== Number.POSITIVE_INFINITY) {
       this.#graceMs = Math.min(this.#graceMs, timeoutMs / 3)
       const removalMs = Math.min(longestRemovalMs, timeoutMs / 3)
       const allBut = (restMs: number): number => Math.max(timeoutMs / 3, timeoutMs - restMs)

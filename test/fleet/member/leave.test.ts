@@ -64,12 +64,12 @@ test("removes the member's row in the next term if that commit gets no response"
   expect(cluster.committed('__coordination_fleet').at(-1)?.value).toBeNull()
 })
 
-test.each([-1, Number.NaN, '5s', null])('reports a timeoutMs of %j, and leaves in order', async (timeoutMs) => {
+test.each([-1, Number.NaN, '5s', null])('leaves in order, and then refuses a timeoutMs of %j', async (timeoutMs) => {
   const one = await join('one', { finish: () => pause(1_000).then<string, never>(() => 'saved') })
   await use(one, 1)
   const two = await join('two')
-  await clock.settle(one.fleet.leave({ timeoutMs: timeoutMs as number }))
-  expect(one.warnings).toEqual([expect.stringContaining('timeoutMs')])
+  const leaving = one.fleet.leave({ timeoutMs: timeoutMs as number })
+  await expect(clock.settle(leaving)).rejects.toMatchObject({ code: 'CONFIG', option: 'timeoutMs' })
   expect(two.starts[0]?.last?.note).toBe('saved')
 })
 
