@@ -138,7 +138,7 @@ describe('the clock', () => {
     void pause(500).then(() => controller.abort())
     return controller.signal
   }
-  const broken = (): never => JSON.parse('')
+  const broken = (): unknown => JSON.parse('')
   test.each<[string, (leadership: Leadership) => Promise<unknown>]>([
     ['a table of a missing topic', (l) => l.table('missing')],
     ['a table that is aborted', (l) => l.table('a', { signal: aborted() })],
