@@ -1,8 +1,7 @@
 /** Parses JSON that a user has written, and refuses an integer that would arrive with other digits. */
 import { thrownMessage } from '../base/errors.js'
+import { mapLargeIntegers } from '../base/large-integers.js'
 import { mayHoldSecret } from './typed-secrets.js'
-
-const textOrNumber = /"(?:[^"\\]+|\\.)*"|-?\d[\d.eE+-]*/g
 
 interface Refusals {
   /** `problem` is the parser's message. */
@@ -21,17 +20,17 @@ export function parseTypedJson(text: string, refusals: Refusals): unknown {
     const problem = thrownMessage(error)
     throw refusals.invalid(mayHoldSecret(text) ? problem.replace(/(?<=^Unexpected token) .*/s, '') : problem)
   }
-  const rounded = text.match(textOrNumber)?.find(isRounded)
-  if (rounded === undefined) return value
-  throw refusals.rounded(
-    `has the number ${rounded}, which JavaScript would round; quote it as a JSON string, "${rounded}"`,
-  )
+  mapLargeIntegers(text, (integer) => {
+    if (!isRounded(integer.replace('-', ''))) return integer
+    throw refusals.rounded(
+      `has the number ${integer}, which JavaScript would round; quote it as a JSON string, "${integer}"`,
+    )
+  })
+  return value
 }
 
-/** A number with a fraction or an exponent is not meant to be exact. */
-function isRounded(token: string): boolean {
-  const [, digits] = /^-?(\d{16,})$/.exec(token) ?? []
-  if (digits === undefined) return false
+/** Some large integers, such as 10^18, are written again with the same digits. */
+function isRounded(digits: string): boolean {
   // From 1e21 on, JavaScript writes an exponent in place of the last zeros.
   const [mantissa = '', exponent = '0'] = String(Number(digits)).split('e+')
   return mantissa.replace('.', '').padEnd(Number(exponent) + 1, '0') !== digits

@@ -1,7 +1,5 @@
 /** JSON integers beyond 2^53, which `JSON.parse` rounds and `JSON.stringify` refuses. */
-
-/** A string, or a number with its fraction and exponent. */
-const tokens = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
+import { isLargeInteger, mapLargeIntegers } from '../../base/large-integers.js'
 
 /** Puts what `replace` gives in place of each such integer in `value`, which was parsed from `text`. */
 export function replaceLargeIntegers(
@@ -9,13 +7,11 @@ export function replaceLargeIntegers(
   value: unknown,
   replace: (digits: string, path: readonly string[]) => unknown,
 ): unknown {
-  if (!/(?<![\d."])\d{16}/.test(text)) return value
-  const isLarge = (token: string): boolean => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token))
-  const quoted = text.replace(tokens, (token) => (isLarge(token) ? `"${token}"` : token))
+  const quoted = mapLargeIntegers(text, (digits) => `"${digits}"`)
   if (quoted.length === text.length) return value
   const path: string[] = []
   const merge = (rounded: unknown, exact: unknown): unknown => {
-    if (typeof rounded === 'number' && typeof exact === 'string' && isLarge(exact)) return replace(exact, path)
+    if (typeof rounded === 'number' && typeof exact === 'string' && isLargeInteger(exact)) return replace(exact, path)
     if (typeof rounded !== 'object' || rounded === null) return rounded
     for (const [key, item] of Object.entries(rounded)) {
       path.push(key)
