@@ -23,6 +23,7 @@ export interface MandateOptions {
   readonly environment?: Readonly<Record<string, string>>
   /** What its standard input holds; default nothing. */
   readonly input?: string | Uint8Array
+  readonly cwd?: string
 }
 
 /** The program as the package ships it. */
@@ -58,10 +59,11 @@ export interface Running {
 const running = new Set<ChildProcess>()
 
 /** Starts it. */
-export function startMandate(words: readonly string[], { environment, input }: MandateOptions = {}): Running {
+export function startMandate(words: readonly string[], { environment, input, cwd }: MandateOptions = {}): Running {
   const child = spawn(process.execPath, ['--unhandled-rejections=strict', program, ...words], {
     stdio: ['pipe', 'pipe', 'pipe'],
     env: bareEnvironment(environment),
+    cwd,
   })
   running.add(child)
   child.stdin.on('error', () => undefined)

@@ -7,6 +7,7 @@
 
 import { join } from 'node:path'
 import { brokerListOf, defaultConnectionTimeoutMs, type Protocol, protocols } from '../../base/broker-list.js'
+import { convertToPem } from '../../base/certificate-formats.js'
 import { passes } from '../../base/passes.js'
 import { usageError } from '../exit-codes.js'
 import { certificatesIn, keyIn, pemIn } from './pem.js'
@@ -15,7 +16,7 @@ import {
   type Files,
   gatherSettings,
   type KafkaFlags,
-  readFileOf,
+  readTextOf,
   type Setting,
   type SettingName,
   type SourcedSettings,
@@ -158,8 +159,6 @@ function tlsOf(settings: SourcedSettings, files: Files): TlsSettings {
       `${(cert ?? key)?.source} is set alone; set both the client certificate (KAFKA_SSL_CERT) and its key (KAFKA_SSL_KEY)`,
     )
   }
-  const content = ({ value, source }: Setting): string | Uint8Array =>
-    pemIn(value) ?? readFileOf(files, value.trim(), source)
   const passphrase = settings.get('keyPassword')?.value
   const hostCheck = settings.get('hostCheck')
   if (hostCheck !== undefined && !/^(?:HTTPS|NONE|)$/.test(wordOf(hostCheck))) {
@@ -171,33 +170,34 @@ function tlsOf(settings: SourcedSettings, files: Files): TlsSettings {
       `${certificateCheck.source} is false, but certificates are always checked; remove it, and set ssl.ca.location to the certificate of the broker's CA`,
     )
   }
-  const authorities = ca === undefined ? undefined : authoritiesOf(ca, files, content)
+  const authorities = ca === undefined ? undefined : authoritiesOf(ca, files)
   return {
     ...(authorities === undefined ? {} : { ca: authorities }),
-    ...(cert === undefined ? {} : { cert: certificatesIn(content(cert), cert.source) }),
-    ...(key === undefined ? {} : { key: keyIn(content(key), passphrase, key.source) }),
+    ...(cert === undefined ? {} : { cert: certificatesIn(pemTextOf(cert, files), cert.source) }),
+    ...(key === undefined ? {} : { key: keyIn(pemTextOf(key, files), passphrase, key.source) }),
     ...(passphrase === undefined ? {} : { passphrase }),
     checksHost: hostCheck === undefined || wordOf(hostCheck) === 'HTTPS',
   }
 }
 
+/** The PEM in a setting, or in the file that it names. */
+function pemTextOf({ value, source }: Setting, files: Files): string {
+  return pemIn(value) ?? readTextOf(files, value.trim(), source, { otherwise: `Only PEM is read: ${convertToPem}` })
+}
+
 /** The authorities that a setting names: as text, as a file, as a folder of files, or those of the system (`probe`). */
-function authoritiesOf(
-  setting: Setting,
-  files: Files,
-  content: (setting: Setting) => string | Uint8Array,
-): string | undefined {
+function authoritiesOf(setting: Setting, files: Files): string | undefined {
   const { value, source } = setting
   if (value === 'probe') {
     const found = systemAuthorities.find((path) => passes(() => files.read(path)))
-    return found === undefined ? undefined : certificatesIn(files.read(found), found)
+    return found === undefined ? undefined : certificatesIn(readTextOf(files, found, source), found)
   }
   const folder = pemIn(value) === undefined ? value.trim() : undefined
   const names = folder === undefined ? undefined : files.list(folder)
-  if (folder === undefined || names === undefined) return certificatesIn(content(setting), source)
+  if (folder === undefined || names === undefined) return certificatesIn(pemTextOf(setting, files), source)
   const certificates = names.flatMap((name) => {
     try {
-      return [certificatesIn(files.read(join(folder, name)), name)]
+      return [certificatesIn(readTextOf(files, join(folder, name), source), name)]
     } catch {
       // Such folders hold other files too.
       return []

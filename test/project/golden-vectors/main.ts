@@ -6,6 +6,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { decodeText } from '../../../src/cli/text-file.js'
 import { compareVectors, folderOf, summaryOf, type VectorsReport } from '../../../src/cli/vectors/compare.js'
 import { projectPath } from '../../support/project-root.js'
 import { fleetVerifier, type Verifier, verifiers } from './verifiers.js'
@@ -42,7 +43,7 @@ function runVerifiers(): number {
 
 function runVerifier(verifier: Verifier, vectors: Buffer): boolean {
   const { stdout, stderr, status } = verifier.prepare().run(vectors)
-  const report = compareVectors(vectors.toString('utf8'), stdout)
+  const report = compareVectors(vectors.toString('utf8'), stdout.toString())
   if (report.kind === 'compared' && report.findings.length === 0 && report.headersLeftOut === 0 && status === 0) {
     console.log(`${verifier.language}: ${report.vectors} vectors, ok`)
     return true
@@ -55,10 +56,11 @@ function runVerifier(verifier: Verifier, vectors: Buffer): boolean {
 }
 
 function verifyFile(file: string): number {
-  let printed: Buffer
+  let printed: string
   try {
     // npm runs scripts in the folder of package.json; the caller's own is in INIT_CWD.
-    printed = readFileSync(file === '-' ? 0 : resolve(process.env.INIT_CWD ?? '.', file))
+    const path = file === '-' ? undefined : resolve(process.env.INIT_CWD ?? '.', file)
+    printed = decodeText(readFileSync(path ?? 0), { name: 'the input', path })
   } catch (error) {
     console.error(`${file} cannot be read: ${error instanceof Error ? error.message : String(error)}`)
     return 2
