@@ -74,7 +74,7 @@ export async function ownerAndOther(options: PodOptions = {}): Promise<{ owner: 
   return { owner, other: await member('other', options) }
 }
 
-export async function listen(server: Server, host = ownLoopback()): Promise<string> {
+export async function listen(server: Server, host: string = ownLoopback()): Promise<string> {
   // On a busy machine a request could cross with the end of its idle connection.
   server.keepAliveTimeout = 0
   await once(server.listen(0, host), 'listening')
