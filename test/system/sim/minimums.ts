@@ -321,6 +321,7 @@ export const minimumsOfMessages: Minimums = {
   'fault: mark of another topic': 70,
   'mark: with exceptions': 600,
   'mark: beside a waiting write': 100,
+  'member: plants old data': 150,
   'message: came back': 50_000,
 }
 

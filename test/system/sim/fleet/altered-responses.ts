@@ -49,6 +49,14 @@ export class LostRecords {
   }
 }
 
+/** A member that does not learn the state topic's id writes no watermarks, and so leaves receipts as old topics have them. */
+export function withoutStateTopicId<Outcome extends ServedOutcome>(outcome: Outcome): Outcome {
+  if (outcome.kind !== 'response') return outcome
+  const response = outcome.response as ServedResponse<'Metadata'>
+  const topics = response.topics.map((one) => (one.topic === stateTopic ? { ...one, topicId: undefined } : one))
+  return { ...outcome, response: { ...response, topics } }
+}
+
 /** No member knows this key. Its tombstone keeps the offsets and sequence numbers of the batch as they were. */
 export const leftTimersKeyOf = (entity: string): string => `/x/${entity}`
 

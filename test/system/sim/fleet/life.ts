@@ -27,7 +27,7 @@ import type { FleetWorld } from './world.js'
 type Owned = Ownership & Updatable<Applied>
 
 /** The code that a process runs. */
-export type Build = Pick<FleetLife, 'version' | 'shape' | 'leavesTimers'>
+export type Build = Pick<FleetLife, 'version' | 'shape' | 'plantsOldData'>
 
 /** Thrown by a user. */
 class UserError extends Error {}
@@ -47,8 +47,8 @@ export class FleetLife {
   readonly vices: Vices
   /** The member has no `receive`, as an older version of the service. */
   readonly isDeaf: boolean
-  /** The member plants old data: its `forget` leaves named timers in the topic. */
-  readonly leavesTimers: boolean
+  /** In the world `lifecycle` its `forget` leaves named timers. In the world `messages` it writes no watermarks. */
+  readonly plantsOldData: boolean
   /** Calls of the API that have no result yet. */
   readonly unsettled: Set<{ readonly subcommand: string }> = new Set()
   /** The calls of `leave` that have not ended. */
@@ -70,9 +70,9 @@ export class FleetLife {
     client: CoordinationClient,
     process: SimulatedProcess,
     network: SimulatedNetwork,
-    { version, shape, leavesTimers }: Build,
+    { version, shape, plantsOldData }: Build,
   ) {
-    this.leavesTimers = leavesTimers
+    this.plantsOldData = plantsOldData
     this.#world = world
     this.client = client
     this.process = process

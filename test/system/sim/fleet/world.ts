@@ -19,7 +19,7 @@ import { BrokerClocks } from '../broker-clocks.js'
 import { Counts } from '../counts.js'
 import { LogCopy } from '../log-copy.js'
 import { SimulatedNetwork } from '../simulated-network.js'
-import { LostRecords, withoutErasureOfTimers } from './altered-responses.js'
+import { LostRecords, withoutErasureOfTimers, withoutStateTopicId } from './altered-responses.js'
 import { Calling } from './calls/calling.js'
 import { ServingLife } from './calls/life.js'
 import type { Version } from './codecs.js'
@@ -95,8 +95,8 @@ export interface FleetSetting {
   readonly badLetters?: number
   /** The first process has no `receive`. */
   readonly isFirstDeaf?: boolean
-  /** Until the faults are over, the erasures of every second process leave named timers, as in old data. */
-  readonly plantsOldTimers?: boolean
+  /** Until the faults are over, every second process plants old data. */
+  readonly hasOldData?: boolean
   /** How far the wall clock of every second process is ahead. */
   readonly wallAheadMs?: number
   /** The state topic has gained a partition since its count was stored. */
@@ -170,6 +170,7 @@ function withMessages(seed: number): Partial<FleetSetting> {
     isFirstDeaf: pick(false, false, false, true),
     hasGrown: pick(false, false, true),
     wallAheadMs: pick(0, 0, 5_000),
+    hasOldData: pick(false, false, true),
     hasFlood,
     // Floods and sieges have odd seeds. They require that methods which hang hold up nobody.
     concurrency: seed % 6 === 2 ? pick(1, 1, 2) : undefined,
@@ -194,7 +195,7 @@ function withLifecycles(seed: number): Partial<FleetSetting> {
     versions: ['plain'],
     hasHooks: false,
     cacheBytes: pick(0, undefined),
-    plantsOldTimers: isByPartition && pick(false, true),
+    hasOldData: isByPartition && pick(false, true),
     shapes: pick([0], [1, 1, 1, 1, 1, 2], [0, 0, 1, 2], [0, 1], [1, 0, 2], [1, 1, 2, 0]),
     // Only a member that is born later meets a state that it has to migrate.
     ...(seed % 5 === 0 && { shapes: [0, 0, 1, 1], isNewestBroken: true }),
@@ -450,13 +451,13 @@ export class FleetWorld {
   bear(memberId: string, shape: number = this.#nextShape): FleetLife {
     const { versions } = this.setting
     const born = this.lives.length
-    const leavesTimers = this.setting.plantsOldTimers === true && born % 2 === 1 && !this.isWhole
-    const { client, process, network } = this.host(memberId, born, leavesTimers)
+    const plantsOldData = this.setting.hasOldData === true && born % 2 === 1 && !this.isWhole
+    const { client, process, network } = this.host(memberId, born, plantsOldData)
     if (born === 0) network.weather.fleetPollMs = this.setting.lateReaderMs
     network.weather.statePollMs = this.isWhole ? 0 : (this.setting.lateIndexMs ?? 0)
     const version = versions[born % versions.length] ?? 'plain'
     const Life = livesByKind[this.kind] ?? FleetLife
-    const life = new Life(this, client, process, network, { version, shape, leavesTimers })
+    const life = new Life(this, client, process, network, { version, shape, plantsOldData })
     this.lives.push(life)
     this.tell(`${life.name} is born${this.setting.isDurable ? ` with the ${version} codec and shape ${shape}` : ''}`)
     void life.live()
@@ -464,7 +465,7 @@ export class FleetWorld {
   }
 
   /** Starts a process with a client. `born` is the number of processes before it. */
-  host(memberId: string, born: number, leavesTimers = false): Host {
+  host(memberId: string, born: number, plantsOldData = false): Host {
     const { clock, random, counts } = this
     const seed = (this.setting.seed * 1_000 + born) | 0
     const wallOffsetMs = born % 2 === 1 ? (this.setting.wallAheadMs ?? 0) : 0
@@ -480,7 +481,7 @@ export class FleetWorld {
     })
     const warn = (_fields: object, message: string): void => this.tell(`${process.name} warns: ${message}`)
     const { leaseMs, requestTimeoutMs } = this.setting
-    const cluster = this.#observed(memberId, process, leavesTimers)
+    const cluster = this.#observed(memberId, process, plantsOldData)
     const client = new CoordinationClient({
       kafka: {
         connectCluster: () => new MemoryConnection({ cluster, network, runtime: process }),
@@ -510,7 +511,7 @@ export class FleetWorld {
   }
 
   /** The cluster, with the open requests and the ends of transactions recorded. No log tells when a coordinator decided one. */
-  #observed(memberId: string, process: SimulatedProcess, leavesTimers: boolean): ServingCluster {
+  #observed(memberId: string, process: SimulatedProcess, plantsOldData: boolean): ServingCluster {
     const { cluster, clock } = this
     const { transactionEnds } = this.history
     const note = (request: ServedRequest): void => {
@@ -527,7 +528,7 @@ export class FleetWorld {
         const asked = isCut ? (Object.assign({}, request, { maxBytes }) as typeof request) : request
         const isLifecycle = this.kind === 'lifecycle'
         const takeOutcome = isLifecycle ? this.transactions.watch(request as ServedRequest) : undefined
-        const sent = leavesTimers ? withoutErasureOfTimers(asked) : asked
+        const sent = isLifecycle && plantsOldData ? withoutErasureOfTimers(asked) : asked
         const served = this.denials.authorize(memberId, sent as ServedRequest, (allowed) =>
           cluster.serve(nodeId, allowed, context),
         ) as Promise<ServedOutcome<typeof request.api>>
@@ -536,6 +537,7 @@ export class FleetWorld {
         this.openRequests.set(request as ServedRequest, process)
         served.then(() => note(request as ServedRequest), ignore)
         served.then(settled, settled)
+        if (request.api === 'Metadata' && plantsOldData && !isLifecycle) return served.then(withoutStateTopicId)
         return request.api === 'Fetch' ? this.lost.takenFrom(served) : served
       },
     }

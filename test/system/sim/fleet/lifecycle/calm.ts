@@ -24,7 +24,7 @@ const noticeAfterLossMs = 7_000
 export async function deploysNewestShape(world: FleetWorld): Promise<boolean> {
   const { newestShape, entities, history, counts } = world
   const outdated = world.living.filter(
-    (life) => life.shape < newestShape || life.leavesTimers || life.hasBrokenMigration,
+    (life) => life.shape < newestShape || life.plantsOldData || life.hasBrokenMigration,
   )
   if (outdated.length === 0) return true
   await world.bear(`m${world.lives.length + 1}`).join()

@@ -31,7 +31,7 @@ const redeploy: Fault = (world) => {
   return nothing
 }
 
-/** An owner with `leavesTimers` plants old data here: named timers without a state. */
+/** An owner with `plantsOldData` plants old data here: named timers without a state. */
 const forgets: Fault = (world) => {
   for (const entity of world.entities) void world.ownerOf(entity)?.forget(entity)
   return nothing

@@ -160,7 +160,7 @@ export class Turns {
       changes: !this.#happens(0.4),
       cancels: this.#happens(0.2) ? [this.#oneOf(timerNames)] : [],
       alarms,
-      forgets: !this.#life.leavesTimers && this.#happens(0.06),
+      forgets: !this.#life.plantsOldData && this.#happens(0.06),
     }
   }
 

@@ -10,6 +10,14 @@ import { type LoggedMessage, loggedMessages } from './log.js'
 import type { ChosenLetter } from './senders.js'
 import { isCovered, uncoveredReceipts, watermarksIn } from './watermarks.js'
 
+/** Their receipts have no watermark, as in an old topic. The next owners must write one. */
+export async function replacesOld(world: FleetWorld): Promise<boolean> {
+  const old = world.living.filter(({ plantsOldData }) => plantsOldData)
+  world.counts.note('member: plants old data', old.length)
+  await replace(world, old)
+  return true
+}
+
 /**
  * Until the next watermark, one idle entity after the other has a receipt whose write waits for its topic, and a message behind
  * it. The seeds include all with a synchronous `receive`.
