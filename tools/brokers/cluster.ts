@@ -4,7 +4,8 @@
  *
  * Whatever it starts ends at `stop()` or with this process. It uses no shell and never repeats a failed start.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { withSignal } from '../../src/base/linked-signal.js'
@@ -40,6 +41,8 @@ export interface KafkaClusterOptions extends KafkaKind {
   readonly delayMs?: number | undefined
   /** 16 bytes in URL-safe base64, for KRaft. Default: one id for all clusters. */
   readonly clusterId?: string
+  /** The data folder of a stopped node, as a `.tar.gz`. The node starts on an unpacked copy. For one node of KRaft. */
+  readonly packedData?: string | undefined
   /** Gives the start up. */
   readonly signal?: AbortSignal
 }
@@ -121,6 +124,7 @@ export async function startCluster(options: KafkaClusterOptions): Promise<KafkaC
       hasJvmDefaults: options.hasJvmDefaults ?? false,
       settings: zooKeeper === undefined ? settings : forZooKeeper(settings, zooKeeper.port),
       formatArguments: ['-t', options.clusterId ?? defaultClusterId, ...feature, ...scramUsers(options.saslUsers)],
+      packedData: options.packedData,
       zooKeeper,
     })
   })
@@ -271,6 +275,7 @@ interface BrokerOptions {
   readonly settings: Readonly<Record<string, string>>
   /** Arguments of StorageTool beside the file of settings. */
   readonly formatArguments: readonly string[]
+  readonly packedData: string | undefined
   readonly zooKeeper: ZooKeeperProcess | undefined
 }
 
@@ -282,7 +287,8 @@ class BrokerProcess extends ServerProcess implements KafkaNode {
   readonly saslPort: number | undefined
   readonly dataFolder: string
   readonly #options: BrokerOptions
-  #needsFormat: boolean
+  /** Whether the data folder is still to be formatted or unpacked. */
+  #lacksData: boolean
 
   constructor(options: BrokerOptions) {
     const heap = options.hasJvmDefaults ? [] : ['-Xms256m', '-Xmx512m']
@@ -292,12 +298,12 @@ class BrokerProcess extends ServerProcess implements KafkaNode {
     this.saslPort = options.ports.sasl
     this.dataFolder = options.settings['log.dirs'] ?? ''
     this.#options = options
-    this.#needsFormat = options.zooKeeper === undefined
+    this.#lacksData = options.zooKeeper === undefined
   }
 
-  /** Starts the process, formatting its data folder the first time, and resolves when `ready` does. */
+  /** Starts the process, formatting or unpacking its data folder the first time, and resolves when `ready` does. */
   async launch(ready: (signal: AbortSignal) => Promise<void>): Promise<void> {
-    const { folder, settings, formatArguments } = this.#options
+    const { folder, settings, formatArguments, packedData } = this.#options
     const properties = join(folder, 'server.properties')
     writeFileSync(
       properties,
@@ -305,8 +311,13 @@ class BrokerProcess extends ServerProcess implements KafkaNode {
         .map(([name, value]) => `${name}=${value}\n`)
         .join(''),
     )
-    const format = this.#needsFormat ? ['format', '-c', properties, ...formatArguments] : []
-    this.#needsFormat = false
+    if (this.#lacksData && packedData !== undefined) {
+      mkdirSync(this.dataFolder)
+      execFileSync('tar', ['-xzf', packedData, '-C', this.dataFolder])
+      this.#lacksData = false
+    }
+    const format = this.#lacksData ? ['format', '-c', properties, ...formatArguments] : []
+    this.#lacksData = false
     this.spawn(['BrokerUnderWatch', properties, folder, ...format])
     await this.watch(ready)
   }
