@@ -54,6 +54,8 @@ export const gate: readonly string[] = [
   'test/system/conformance/memory.process.test.ts',
   // A deploy of entities, and a rollback to the last release.
   'test/entities/deploy.live.test.ts',
+  // All that each release has stored still opens.
+  'test/system/frozen/frozen.live.test.ts',
   // A feed, a restore and an erasure.
   'test/project/examples/transfers.live.test.ts',
   'test/system/interop/released-backups.live.test.ts',

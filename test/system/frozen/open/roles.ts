@@ -1,0 +1,93 @@
+/** Uses what `../write/roles.ts` has written. */
+import { expect } from 'vitest'
+import type { DueRun } from '../../../../src/index.js'
+import { LeaseStore } from '../../../../src/leases/index.js'
+import { type Reader, valuesToEnd } from './reader.js'
+
+export async function openRole(reader: Reader): Promise<void> {
+  const { client } = reader
+  const role = reader.name('role')
+  const [first, second] = [BigInt(reader.fact('first term')), BigInt(reader.fact('second term'))]
+  const status = await client.describe(role)
+  expect(status).toMatchObject({ holder: reader.name('second'), term: second, termExact: true })
+  expect(String(status.token)).toBe(reader.fact('second token'))
+  expect(status.roster.map(({ memberId }) => memberId)).toContain(reader.name('standby'))
+  expect(await client.history(role)).toMatchObject([
+    { holder: reader.name('first'), term: first, ending: 'vacated' },
+    { holder: reader.name('second'), term: second, ending: 'open' },
+  ])
+
+  const successor = await client.acquire(role)
+  expect(successor.term).toBeGreaterThan(second)
+  const checkpoint = { text: `Zürich → ${reader.version}`, memberId: reader.name('second'), term: second }
+  expect(await successor.lastNote()).toEqual(reader.stores('checkpoints') ? checkpoint : undefined)
+}
+
+export async function openRenewals(reader: Reader): Promise<void> {
+  const name = reader.name('renewals')
+  const client = reader.newClient({ topic: name })
+  const term = BigInt(reader.fact('renewed term'))
+  const status = await client.describe(name)
+  expect(status).toMatchObject({ holder: reader.name('renewer'), term, termExact: true })
+  expect(status.beganAt).toBe(reader.stores('termStart') ? BigInt(reader.fact('began at')) : undefined)
+  expect((await client.acquire(name)).term).toBeGreaterThan(term)
+}
+
+/** The first role shows that only the notice frees the second. */
+export async function openLongLeases(reader: Reader): Promise<void> {
+  const { client } = reader
+  expect(await client.describe(reader.name('held'))).toMatchObject({
+    holder: reader.name('silent'),
+    state: expect.stringMatching(/^(held|unproven)$/),
+  })
+  if (!reader.stores('exitNotices')) return
+  const role = reader.name('exited')
+  expect(await client.describe(role)).toMatchObject({ holder: reader.name('exiting'), state: 'expired' })
+  expect((await client.acquire(role)).term).toBeGreaterThan(BigInt(reader.fact('exited term')))
+}
+
+export async function openJob(reader: Reader): Promise<void> {
+  const { client } = reader
+  const job = reader.name('job')
+  const dueAt = (outcome: string): number => Number(reader.fact(`${outcome} run`))
+  const stop = new AbortController()
+  const runs: DueRun[] = []
+  // Once a year, so that no later run pushes the release's out of the list.
+  await client.schedule(
+    job,
+    '@yearly',
+    async (_leadership, run) => {
+      runs.push(run)
+      stop.abort()
+    },
+    { signal: stop.signal },
+  )
+  expect(runs).toEqual([{ dueAt: dueAt('interrupted'), attempt: 2 }])
+  const earlier = (await client.runs(job)).filter(({ outcome, attempt }) => attempt === 1 && outcome !== 'skipped')
+  expect(earlier).toMatchObject(
+    ['interrupted', 'failed', 'done'].map((outcome) => ({ outcome, dueAt: dueAt(outcome) })),
+  )
+}
+
+export async function openLeaderPositions(reader: Reader): Promise<void> {
+  await reader.deleteGroup(reader.name('leader-positions'))
+  const leadership = await reader.client.acquire(reader.name('reader'))
+  for (const stem of ['leader-offsets', 'leader-positions']) {
+    const batches = leadership.read(reader.name('leader-input'), { groupId: reader.name(stem), from: 'earliest' })
+    expect(await valuesToEnd(batches), stem).toEqual(['d', 'e'])
+  }
+}
+
+export async function openLeaseStore(reader: Reader): Promise<void> {
+  await using store = new LeaseStore({ client: reader.client })
+  const group = reader.name('billing')
+  const [held, released] = [BigInt(reader.fact('held epoch')), BigInt(reader.fact('released epoch'))]
+  expect(await store.members(reader.name('shop'))).toMatchObject([
+    { node: 'node-a', address: 'http://node-a:3000', groups: [group] },
+  ])
+  expect(await store.owners(group)).toMatchObject([{ partition: 7, owner: 'node-a', epoch: held }])
+  expect(await store.acquire(group, 7, 'node-b', 60_000)).toBeUndefined()
+  expect((await store.acquire(group, 8, 'node-b', 60_000))?.epoch).toBeGreaterThan(released)
+  expect(await store.release(group, 7, 'node-a')).toBe(true)
+  expect((await store.acquire(group, 7, 'node-b', 60_000))?.epoch).toBeGreaterThan(held)
+}

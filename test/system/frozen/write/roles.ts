@@ -1,0 +1,92 @@
+/** Writes what needs no fleet: roles, checkpoints, runs of jobs, a leader's positions, and the lease store. */
+import { longestMs } from '../frozen-data.js'
+import { forEver, until, type Writer, withInput } from './writer.js'
+
+/** One term that is resigned, and one whose leader dies while a standby waits. */
+export async function writeRole(writer: Writer): Promise<void> {
+  const role = writer.name('role')
+  const first = await writer.client('first').acquire(role)
+  await first.resign()
+  const leader = writer.client('second')
+  const second = await leader.acquire(role)
+  await second.renew()
+  if (writer.stores('checkpoints')) await second.note(`Zürich → ${writer.version}`)
+  void writer.client('standby').acquire(role)
+  await until(async () => (await leader.describe(role)).roster.some(({ memberId }) => memberId.endsWith('standby')))
+  writer.report('first term', first.term)
+  writer.report('second term', second.term)
+  writer.report('second token', second.token)
+}
+
+/** A term of which only renewals are left. The cleaner is off, so the first records are deleted by hand. */
+export async function writeRenewals(writer: Writer): Promise<void> {
+  const name = writer.name('renewals')
+  const client = writer.client('renewer', { topic: name, partitions: 1 })
+  const leadership = await client.acquire(name)
+  writer.report('renewed term', leadership.term)
+  if (writer.stores('termStart')) writer.report('began at', (await client.describe(name)).beganAt)
+
+  const admin = writer.kafka.admin()
+  await admin.connect()
+  const [{ high = '' } = {}] = await admin.fetchTopicOffsets(name)
+  await leadership.renew()
+  const setPolicy = (value: string) => {
+    const configEntries = [
+      { name: 'cleanup.policy', value },
+      { name: 'message.timestamp.type', value: 'LogAppendTime' },
+    ]
+    return admin.alterConfigs({ validateOnly: false, resources: [{ type: 2, name, configEntries }] })
+  }
+  await setPolicy('compact,delete')
+  await until(() => admin.deleteTopicRecords({ topic: name, partitions: [{ partition: 0, offset: high }] }))
+  await setPolicy('compact')
+}
+
+/** A lease that outlasts the test. From the release with exit notices on, a second one that ends with the process. */
+export async function writeLongLeases(writer: Writer): Promise<void> {
+  const leaseMs = 900_000
+  await writer.client('silent', { leaseMs }).acquire(writer.name('held'))
+  if (!writer.stores('exitNotices')) return
+  const { term } = await writer.client('exiting', { leaseMs, exitNotice: true }).acquire(writer.name('exited'))
+  writer.report('exited term', term)
+}
+
+/** The first run is done, the second fails, and the process dies in the third. */
+export function writeJob(writer: Writer): Promise<void> {
+  const outcomes = ['done', 'failed', 'interrupted']
+  return new Promise((resolve, reject) => {
+    const job = async (_leadership: unknown, { dueAt }: { readonly dueAt: number }): Promise<void> => {
+      const outcome = outcomes.shift()
+      writer.report(`${outcome} run`, dueAt)
+      if (outcome === 'failed') throw new Error('This run fails on purpose')
+      if (outcome === 'done') return
+      resolve()
+      await forEver()
+    }
+    writer.client('scheduler').schedule(writer.name('job'), '* * * * * *', job).catch(reject)
+  })
+}
+
+/** Two groups have read a, b and c. The test deletes Kafka's offsets of the second. */
+export function writeLeaderPositions(writer: Writer): Promise<void> {
+  const topic = writer.name('leader-input')
+  return withInput(writer, topic, async () => {
+    const leadership = await writer.client('reader').acquire(writer.name('reader'))
+    for (const groupId of ['leader-offsets', 'leader-positions'].map(writer.name)) {
+      for await (const { messages, offsets } of leadership.read(topic, { groupId, from: 'earliest' })) {
+        await leadership.send([], { offsets })
+        if (String(messages.at(-1)?.value) === 'c') break
+      }
+    }
+  })
+}
+
+/** A node holds partition 7, and has released partition 8. */
+export async function writeLeaseStore(writer: Writer): Promise<void> {
+  const store = new writer.library.LeaseStore({ client: writer.client('store') })
+  const group = writer.name('billing')
+  await store.heartbeat(writer.name('shop'), 'node-a', 'http://node-a:3000', longestMs, [group])
+  writer.report('released epoch', (await store.acquire(group, 8, 'node-a', longestMs))?.epoch)
+  await store.release(group, 8, 'node-a')
+  writer.report('held epoch', (await store.acquire(group, 7, 'node-a', longestMs))?.epoch)
+}
