@@ -52,8 +52,8 @@ export const gate: readonly string[] = [
   // The cluster in memory and real Kafka keep the same contract.
   'test/system/conformance/kafka.live.test.ts',
   'test/system/conformance/memory.process.test.ts',
-  // A deploy of entities, and a rollback to the last release.
-  'test/entities/deploy.live.test.ts',
+  // A rolling deploy from the last release, and a rollback, lose and double nothing.
+  'test/system/interop/rolling-deploy.live.test.ts',
   // All that each release has stored still opens.
   'test/system/frozen/frozen.live.test.ts',
   // A feed, a restore and an erasure.

@@ -1,4 +1,4 @@
-/** Drives `programs/service.ts` as a process, on the current build or on that of a release with fleets. */
+/** Drives `programs/service.ts` as a process, on the current build or on that of a release. */
 import { cpSync, renameSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { expect, type TestContext } from 'vitest'
@@ -21,6 +21,12 @@ export async function prepareServices(release: Release, program: string = servic
   renameSync(`${target}.${process.pid}`, target)
 }
 
+/** Resolves when the process says that it has loaded the library of that build. */
+export async function expectLibrary(child: Child, build: Build): Promise<void> {
+  const { library } = await child.next('ready')
+  expect(library).toBe(pathToFileURL(projectPath('build', pathIn(build, 'src/index.js'))).href)
+}
+
 type ArgumentsOf<Method> = Method extends (...given: infer Given) => unknown ? Given : never
 
 export class Service {
@@ -36,8 +42,7 @@ export class Service {
   static async start(build: Build, setup: ServiceSetup, { onTestFinished }: TestContext): Promise<Service> {
     const service = new Service(build, setup)
     onTestFinished(async () => void (await service.child.kill()))
-    const { library } = await service.child.next('ready')
-    expect(library).toBe(pathToFileURL(projectPath('build', pathIn(build, 'src/index.js'))).href)
+    await expectLibrary(service.child, build)
     return service
   }
 
