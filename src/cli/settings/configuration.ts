@@ -188,16 +188,18 @@ function pemTextOf({ value, source }: Setting, files: Files): string {
 /** The authorities that a setting names: as text, as a file, as a folder of files, or those of the system (`probe`). */
 function authoritiesOf(setting: Setting, files: Files): string | undefined {
   const { value, source } = setting
+  // The user has not named these files and may be unable to convert them. Only their comments can be other than ASCII.
+  const textAt = (path: string): string => new TextDecoder().decode(files.read(path))
   if (value === 'probe') {
     const found = systemAuthorities.find((path) => passes(() => files.read(path)))
-    return found === undefined ? undefined : certificatesIn(readTextOf(files, found, source), found)
+    return found === undefined ? undefined : certificatesIn(textAt(found), found)
   }
   const folder = pemIn(value) === undefined ? value.trim() : undefined
   const names = folder === undefined ? undefined : files.list(folder)
   if (folder === undefined || names === undefined) return certificatesIn(pemTextOf(setting, files), source)
   const certificates = names.flatMap((name) => {
     try {
-      return [certificatesIn(readTextOf(files, join(folder, name), source), name)]
+      return [certificatesIn(textAt(join(folder, name)), name)]
     } catch {
       // Such folders hold other files too.
       return []
