@@ -43,6 +43,8 @@ export async function findTarget(
     const member = log?.ownerOf(rowNameOf(log.view, entity))?.member
     const owner = member && log?.view.members.newest.get(member)?.row
     if (owner === undefined) return undefined
+    // The format allows such a member. The command would stay in the topic, and a later owner would carry it out.
+    if (owner.commands === undefined) throw refusal(`the owner '${member}' does not carry out commands`)
     if (kind === 'set' && owner.commands === 'retry')
       throw refusal(`the fleet '${fleet}' has a codec, so its states are no plain JSON; ${byHand}`)
     return { topic, partition: partitionOf(entity, partitions), entity, owner }
