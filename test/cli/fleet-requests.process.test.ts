@@ -88,7 +88,7 @@ test('drain --cancel lifts the decommission of a mistyped id', async () => {
 test('forget says that a role which never was had nothing', async () => {
   const { kafka, brokers } = await stage()
   const client = new CoordinationClient({ kafka })
-  await client.lead('report', (leadership) => leadership.note('page 3'))
+  await client.lead('report', (leadership) => leadership.note('page 3').then(() => true))
   await client.close()
   const { code, stderr } = await mandate(['forget', 'reprot', '-b', brokers])
   expect([code, stderr]).toEqual([0, expect.stringContaining('There was nothing to remove')])

@@ -91,7 +91,7 @@ describe('a role', () => {
     const client = member('a')
     await failure(client.lead('r', () => Promise.reject(new Error('Broken'))))
     await failure(client.lead('r', () => new Promise(() => {}), { progressTimeoutMs: 10_000 }))
-    await clock.settle(client.lead('r', async () => undefined))
+    await clock.settle(client.lead('r', async () => 'done'))
     const stop = new AbortController()
     const stops = async (): Promise<void> => {
       stop.abort()

@@ -30,10 +30,10 @@ const fail = (): Promise<never> => Promise.reject(new Error('Broken'))
 
 /** Leads well for a while, and then does `next`. */
 function leadThen(next: (leadership: Leadership) => unknown, options: LeadOptions = {}): Promise<unknown> {
-  const work = async (leadership: Leadership): Promise<void> => {
+  const work = async (leadership: Leadership): Promise<unknown> => {
     console.log('leading')
     await delay(workMs, undefined, { signal: leadership.signal })
-    await next(leadership)
+    return await next(leadership)
   }
   return client.lead(role, work, options)
 }
@@ -53,7 +53,7 @@ export type Behaviour =
 
 const behaviours: Record<Behaviour, () => Promise<unknown>> = {
   works: () => leadThen(untilAborted),
-  returns: () => leadThen(() => undefined),
+  returns: () => leadThen(() => 'done'),
   'resigns-and-returns': () => leadThen((leadership) => leadership.resign()),
   'resigns-and-hangs': () => leadThen((leadership) => leadership.resign().then(hang)),
   crashes: () => leadThen(() => process.exit(1)),

@@ -76,7 +76,7 @@ test('a function that resigns and throws leaves the role stopped, with its error
 
 test.each<[string, (client: CoordinationClient, work: Work) => Promise<unknown>]>([
   ['resign', (client, work) => client.acquire('role').then((held) => Promise.all([work(held), held.resign()]))],
-  ['the return of a function', (client, work) => client.lead('role', work)],
+  ['the return of a function', (client, work) => client.lead('role', (held) => work(held).then(() => true))],
   ['close', (client, work) => client.acquire('role').then((held) => Promise.all([work(held), client.close()]))],
 ])('the role has no problem at any moment of %s', async (_, run) => {
   const client = member()

@@ -85,7 +85,9 @@ async function lead(leadership: Leadership): Promise<void> {
   while (!over.aborted) {
     await write(leadership, false)
   }
-  if (resigning.signal.aborted) say({ event: 'resigning', at: machineNow() })
+  if (!resigning.signal.aborted) return
+  say({ event: 'resigning', at: machineNow() })
+  await leadership.resign()
 }
 
 const commands = createInterface({ input: process.stdin })

@@ -35,9 +35,12 @@ export class Leads {
   readonly #services: ClientServices
   readonly #campaigns: Campaigns
   readonly #closing: AbortSignal
+  readonly #isStopping: () => boolean
   readonly #leads = new Set<Lead>()
 
-  constructor(services: ClientServices, campaigns: Campaigns, closing: AbortSignal) {
+  /** `isStopping`: a shutdown or `close` has begun. A work may end for that well before `closing` aborts. */
+  constructor(services: ClientServices, campaigns: Campaigns, closing: AbortSignal, isStopping: () => boolean) {
+    this.#isStopping = isStopping
     this.#services = services
     this.#campaigns = campaigns
     this.#closing = closing
@@ -71,11 +74,11 @@ export class Leads {
           leadership = await this.#campaigns.acquire(role, { ...leaseOptions, signal: ending })
           return leadership
         },
-        workThrew: (error, leaseMs) => {
+        workThrew: (error, leaseMs, isFinal) => {
           thrown = error
           health.workThrew(error, leaseMs)
           for (const observer of diagnostics.observers) observer.termFailed?.(role, 'error')
-          if (!retriesWork) return
+          if (isFinal) return
           const message = `The leader's function for role '${role}' ${isHang(error) ? 'made no progress within progressTimeoutMs' : 'threw'}; this process has resigned, and rejoins the election by itself. Fix the cause if this repeats`
           diagnostics.alert({ role, err: error }, message)
         },
@@ -90,7 +93,7 @@ export class Leads {
         },
       },
       run,
-      { signal, abandoned: lead.abandoned.signal, retriesWork },
+      { signal, abandoned: lead.abandoned.signal, retriesWork, refusesReturn: () => !this.#isStopping() },
     )
     lead.settled = leading.catch(() => undefined)
     this.#leads.add(lead)

@@ -27,9 +27,6 @@ function example(guide: string, heading: string, given = {}, around = (code: str
   return run(around(recipeOf(guide, `## ${heading}`)), client, { console, delay, once, ...given })
 }
 
-/** Stubs of `stop` and `process.exit`, which the production guide's program and the zone recipe call when `lead` resolves. */
-const exiting = { stop: async () => ({ isClean: true }), process: { exit() {} } }
-
 const stop = (running: Promise<unknown>): Promise<unknown> => clock.settle(Promise.all([running, client.close()]))
 
 describe('a leader', () => {
@@ -119,11 +116,11 @@ describe('a leader', () => {
     [5_000, 0],
     [15_000, 1],
   ])('that backs off, and stops after %i ms, has begun its work %i times', async (ms, times) => {
-    const rebuild = vi.fn()
-    const running = example('fail-over.md', 'Back off after a lost role', { rebuild })
+    const indexNextBatch = vi.fn((signal: AbortSignal) => once(signal, 'abort'))
+    const running = example('fail-over.md', 'Back off after a lost role', { indexNextBatch })
     await clock.advance(ms)
     await stop(running)
-    expect(rebuild).toHaveBeenCalledTimes(times)
+    expect(indexNextBatch).toHaveBeenCalledTimes(times)
   })
 })
 
@@ -132,7 +129,7 @@ test("the production guide's leader keeps its term, and gives it up when a step 
   const step = (signal: AbortSignal) => (signals.push(signal) === 100 ? new Promise(() => {}) : undefined)
   const leaderOf = (code: string) =>
     code.slice(code.indexOf('async function')).replace(/\/\/ Do one step.*/, 'await step(signal)')
-  const running = example('production.md', 'The program', { step, ...exiting }, leaderOf)
+  const running = example('production.md', 'The program', { step }, leaderOf)
   await until(() => signals.length === 101, 170_000)
   expect(new Set(signals.slice(0, 100)).size).toBe(1)
   expect(signals[0]?.reason).toMatchObject({ name: 'TimeoutError' })
@@ -156,12 +153,11 @@ describe('a preferred zone', () => {
     const setTimeout = (act: () => void, ms: number) => ({ unref: () => clock.setTimer(ms, act) })
     const clearTimeout = (timer?: { cancel(): void }) => timer?.cancel()
     const given = {
-      ...exiting,
       control,
       once,
       setTimeout,
       clearTimeout,
-      process: { ...exiting.process, env: { ZONE } },
+      process: { env: { ZONE } },
     }
     run(recipeOf('fail-over.md', '## Prefer a zone'), client, given).catch((error) =>
       expect(error).toMatchObject({ code: 'CLOSED' }),

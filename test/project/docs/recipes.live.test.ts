@@ -29,6 +29,7 @@ await client.lead('commander', async (leadership) => {
     const framed = messages.map(({ key, value }) => ({ key, value: '\\0\\0\\0\\0\\x01' + JSON.stringify({ value }) }))
     await leadership.send([{ topic: 'commands', messages }, { topic: 'framed', messages: framed }])
   }
+  await leadership.resign()
 })
 `
 

@@ -18,6 +18,7 @@ const client = new CoordinationClient({ kafka: { brokers: devBroker.bootstrap },
 await client.lead('dispatcher', async (leadership) => {
   await leadership.send({ topic: 'orders', messages: [{ value: 'by the leader' }] })
   console.log('holder:', (await mandate('describe', 'dispatcher')).roles[0].holder)
+  await leadership.resign()
 })
 
 const fleet = new Fleet({ client, name: 'tenants' })

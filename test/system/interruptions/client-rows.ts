@@ -68,7 +68,8 @@ export const clientRows: readonly Row[] = [
     name: 'lead runs its work and resigns',
     covers: ['CoordinationClient.lead'],
     withinMs: failoverMs,
-    trial: () => afterFormerLeader(winning(({ client }, use) => client.lead('role', use))),
+    trial: () =>
+      afterFormerLeader(winning(({ client }, use) => client.lead('role', (held) => use(held).then(() => true)))),
   },
   {
     name: 'a disposed client frees its roles',

@@ -70,7 +70,7 @@ const valuesOf = async (table: Promise<Map<string, Buffer>>): Promise<readonly s
 /** A living leader with a run, a note and a record, and a lease store with a lease and a node. */
 async function withLeader(start: Start): Promise<Leadership> {
   const former = start('former').client
-  await former.lead('own', (leadership) => leadership.note('left'))
+  await former.lead('own', (leadership) => leadership.note('left').then(() => true))
   await former.close()
   const { client } = start('leader')
   const leadership = await client.acquire('role')

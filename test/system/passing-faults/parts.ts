@@ -125,7 +125,7 @@ const watch: Part = (client, other) => {
       for await (const { note } of client.watch('role', { notes: true })) seen.push(note?.text ?? '')
     },
     async ask(tag) {
-      await leader.lead('role', (leadership) => leadership.note(tag))
+      await leader.lead('role', (leadership) => leadership.note(tag).then(() => true))
       expect(await client.describe('role', { notes: true })).toMatchObject({ note: { text: tag } })
     },
     seen: () => seen,

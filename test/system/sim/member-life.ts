@@ -226,7 +226,7 @@ export class MemberLife {
       while (!signal.aborted) {
         await this.call(
           'lead',
-          this.client.lead(role, (leadership) => this.#work(leadership), { signal }),
+          this.client.lead(role, (leadership) => this.#work(leadership).then(() => true), { signal }),
         )
         if (!signal.aborted) await sleep(process, 10 + process.random() * 200, signal)
       }

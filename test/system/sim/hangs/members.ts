@@ -69,9 +69,12 @@ export async function takePart(stage: Stage, life: MemberLife): Promise<void> {
   while (!signal.aborted) {
     const called =
       plan.kind === 'lead'
-        ? client.lead(role, (leadership) => track(leadership), { signal, progressTimeoutMs, onError })
+        ? client.lead(role, (leadership) => track(leadership).then(() => true), { signal, progressTimeoutMs, onError })
         : client.schedule(role, cron, track, { signal, progressTimeoutMs, interrupted })
-    const error = await called.catch((thrown: unknown) => thrown)
+    const error = await called.then(
+      () => undefined,
+      (thrown: unknown) => thrown,
+    )
     history.endings.push({ life, at: process.monotonicNow(), error })
     world.tell(`${plan.kind} of ${process.name} ${error === undefined ? 'resolves' : `rejects: ${codeOf(error)}`}`)
     if (error !== undefined && !isTimeout(error)) return

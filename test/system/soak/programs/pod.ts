@@ -186,6 +186,7 @@ function leadOneTerm(role: string): Promise<unknown> {
         }
         await Promise.all([counted('roles', leadership.signal, write).catch(ignore), delay(stepMs)])
       }
+      return true
     },
     { signal },
   )
