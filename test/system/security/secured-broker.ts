@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { AclEntry, KafkaConfig, SASLOptions } from 'kafkajs'
 import { AclPermissionTypes } from 'kafkajs'
-import { type KafkaKind, keystoreSettings, startCluster } from '../../../tools/brokers/cluster.js'
+import { type KafkaKind, type KafkaNode, keystoreSettings, startCluster } from '../../../tools/brokers/cluster.js'
 import { storable } from '../../support/acl-names.js'
 import { selfSignedCertificate } from '../../support/certificate.js'
 import { freePorts } from '../../support/free-ports.js'
@@ -17,6 +17,7 @@ export type Grant = Pick<AclEntry, 'operation' | 'resourceType' | 'resourceName'
 export interface SecuredBroker {
   /** The listener without log-in, whose clients are super users. */
   readonly bootstrap: readonly string[]
+  readonly node: KafkaNode
   /** Of the listener with TLS and SASL. */
   readonly address: string
   readonly ssl: { readonly ca: string; readonly cert: string; readonly key: string; readonly passphrase: string }
@@ -82,13 +83,15 @@ export async function startSecuredBroker(
     },
   }).finally(() => rmSync(folder, { recursive: true }))
   const { bootstrap, nodes } = cluster
+  const node = nodes[0] as KafkaNode
   const admin = kafkaAt(bootstrap).admin()
   await admin.connect()
   const sealed = createPrivateKey(app.key).export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase })
   const ssl = { ca: own.cert, cert: app.cert, key: String(sealed), passphrase }
-  const address = `127.0.0.1:${nodes[0]?.saslPort}`
+  const address = `127.0.0.1:${node.saslPort}`
   return {
     bootstrap,
+    node,
     address,
     ssl,
     byCertificate: { brokers: [`127.0.0.1:${tlsPort}`], ssl },
