@@ -74,6 +74,8 @@ function specBeside(
     partitions,
     partitionsAreFixed: true,
     replicationFactor: settings.replicationFactor,
+    sibling: settings.topic,
+    isTemporary: false,
     deleteRetentionMs: settings.deleteRetentionMs,
     needsAppendTime: true,
     needsSettings: false,

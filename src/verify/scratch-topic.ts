@@ -35,7 +35,7 @@ export class ScratchTopic {
     if (this.#isLent) return await this.#checkUnused(deadline)
     const spec = { topic: this.name, create: true, partitions: 1, partitionsAreFixed: false }
     const cluster = { ...this.#cluster, connection: this.#trackingCreation() }
-    await ensureTopic(cluster, { ...spec, replicationFactor: undefined }, deadline)
+    await ensureTopic(cluster, { ...spec, replicationFactor: undefined, isTemporary: true }, deadline)
     if (this.#made === 'no')
       throw new OperatingFailure(`topic '${this.name}' existed before, and is left alone; run this again`)
     this.#made = 'yes'

@@ -43,6 +43,11 @@ export interface KafkaClusterOptions extends KafkaKind {
   readonly clusterId?: string
   /** The data folder of a stopped node, as a `.tar.gz`. The node starts on an unpacked copy. For one node of KRaft. */
   readonly packedData?: string | undefined
+  /**
+   * Starts only the first node, which is then the only controller, and leaves Kafka's own topics uncreated. `start` of a
+   * further node resolves once the cluster has the brokers for those topics.
+   */
+  readonly startsFirstOnly?: boolean
   /** Gives the start up. */
   readonly signal?: AbortSignal
 }
@@ -101,7 +106,8 @@ export async function startCluster(options: KafkaClusterOptions): Promise<KafkaC
     const replication = own === undefined || proxy === undefined ? undefined : { own, proxy }
     return { port, controller, sasl: options.saslUsers === undefined ? undefined : sasl, replication }
   }
-  const voters = ids.map((id, index) => `${id}@127.0.0.1:${portsOf(index).controller}`).join(',')
+  const started = options.startsFirstOnly ? ids.slice(0, 1) : ids
+  const voters = started.map((id, index) => `${id}@127.0.0.1:${portsOf(index).controller}`).join(',')
   const zooKeeper = kind.zooKeeper
     ? new ZooKeeperProcess(portsOf(0).controller, join(folder, 'zookeeper'), artifacts)
     : undefined
@@ -109,12 +115,13 @@ export async function startCluster(options: KafkaClusterOptions): Promise<KafkaC
     ? []
     : ['--feature', `transaction.version=${kind.transactionVersion}`]
   const nodes = ids.map((id, index) => {
-    const settings = {
+    const combined = {
       ...commonSettings(options, voters),
       ...nodeSettings(id, portsOf(index), join(folder, `${id}`, 'data'), options),
       ...saslSettings(options),
       ...options.overrides,
     }
+    const settings = started.includes(id) ? combined : withoutController(combined)
     return new BrokerProcess({
       id,
       ports: portsOf(index),
@@ -139,8 +146,11 @@ export async function startCluster(options: KafkaClusterOptions): Promise<KafkaC
     await zooKeeper?.launch(options.saslUsers)
     options.signal?.throwIfAborted()
     await Promise.all(
-      nodes.map((node) => node.launch((signal) => untilBrokersKnown(`127.0.0.1:${node.port}`, ids, signal))),
+      nodes
+        .filter(({ id }) => started.includes(id))
+        .map((node) => node.launch((signal) => untilBrokersKnown(`127.0.0.1:${node.port}`, started, signal))),
     )
+    if (options.startsFirstOnly) return
     await Promise.all(
       nodes.map((node) => node.watch((signal) => untilCoordinatorsReady(`127.0.0.1:${node.port}`, signal))),
     )
@@ -163,6 +173,10 @@ export async function startCluster(options: KafkaClusterOptions): Promise<KafkaC
     throw error
   }
   return { kind, bootstrap, nodes, stop }
+}
+
+function withoutController(settings: Readonly<Record<string, string>>): Record<string, string> {
+  return { ...settings, 'process.roles': 'broker', listeners: settings.listeners?.replace(/,CONTROLLER:.*/, '') ?? '' }
 }
 
 /** The settings of a KRaft node, translated for a broker beside ZooKeeper. */

@@ -8,17 +8,14 @@ import type { Cluster } from './cluster.js'
 import { type Deadline, requestDeadline } from './deadline.js'
 import { dispositionOf, isInvalidTopicName, kafkaErrorName, refusalError } from './error-table.js'
 import { checkResponse, OperatingFailure } from './failures.js'
-import { planReplication } from './replication-plan.js'
+import { type NewTopic, planReplication } from './replication-plan.js'
 import { retryRequest } from './retry.js'
 
-export interface TopicSpec {
-  readonly topic: string
+export interface TopicSpec extends NewTopic {
   readonly create: boolean
   /** Partitions to create it with; an existing topic must have as many where `partitionsAreFixed`. */
   readonly partitions: number
   readonly partitionsAreFixed: boolean
-  /** Undefined = 3, or as many as the cluster can hold. */
-  readonly replicationFactor: number | undefined
   /** The retention that the user chose. Undefined = that of `growth`. */
   readonly deleteRetentionMs?: number | undefined
   /** The settings that limit its growth, to create it with. Undefined = `growthSettings`. */
@@ -135,7 +132,7 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
       options(),
     )
     if (brokers.length === 0) throw new OperatingFailure("the cluster's metadata lists no brokers yet")
-    const plan = await planReplication(cluster, spec.replicationFactor, brokers.length, options())
+    const plan = await planReplication(cluster, spec, brokers.length, options)
     let replicationFactor = plan.most
     const create = async (configs: ReadonlyMap<string, string>): Promise<ApiResponse<'CreateTopics'>> => {
       const { topic, partitions } = spec
@@ -180,9 +177,12 @@ export async function findOrCreate(cluster: Cluster, spec: TopicSpec, deadline: 
         resource: `topic '${spec.topic}'`,
       })
       if (refusal.code === 'UNAUTHORIZED') throw refusal
+      const remedy =
+        (created.errorCode === invalidReplicationFactor ? plan.remedy : undefined) ??
+        `choose settings that the cluster allows, or create the topic yourself as in docs/operations/topics.md${namingHint(spec.topic)}`
       throw coordinationError(
         'TOPIC',
-        `Topic '${spec.topic}' could not be created with ${spec.partitions} partitions and replication factor ${replicationFactor}: ${created.errorMessage ?? refusal.message}; choose settings that the cluster allows, or create the topic yourself as in docs/operations/topics.md${namingHint(spec.topic)}`,
+        `Topic '${spec.topic}' could not be created with ${spec.partitions} partitions and replication factor ${replicationFactor}: ${created.errorMessage ?? refusal.message}; ${remedy}`,
         { topic: spec.topic },
         { cause: refusal },
       )

@@ -28,6 +28,8 @@ function ensure(cluster: World, changes: Partial<TopicSpec> = {}, ms = 5_000, si
   return watched(ensureTopic(cluster, { ...spec, ...changes }, deadline))
 }
 
+const lookup = (errorCode: number) => ({ errorCode, errorMessage: null, node: { id: 1, host: 'h', port: 1 } })
+
 function withReplicas(replicas: readonly number[]) {
   const log = topicOf('__transaction_state', 1)
   return { ...log, partitions: log.partitions.map((partition) => ({ ...partition, replicas })) }
@@ -43,6 +45,7 @@ function missing(brokers = 3, { holds = brokers, internalOn = [] as readonly num
     ...(request.topics.includes('__transaction_state') && { topics: [withReplicas(internalOn)] }),
     brokers: Array.from({ length: brokers }, (_, id) => ({ id: id + 1, host: 'h', port: 1 })),
   }))
+  cluster.connection.always('FindCoordinator', lookup(0))
   cluster.connection.always('CreateTopics', ({ request }) => {
     if (request.replicationFactor > holds) return { errorCode: 38, errorMessage: 'too few brokers' }
     isMade = true
@@ -244,6 +247,48 @@ describe('a topic that is missing', () => {
     )
   })
 
+  describe('on a cluster that shows no topic of its own', () => {
+    const factors = (cluster: World) =>
+      cluster.connection.of('CreateTopics').map((one) => one.request.replicationFactor)
+
+    test.each([1, 2])('is not created while %i brokers give no transaction coordinator', async (live) => {
+      const cluster = missing(live)
+      cluster.connection.always('FindCoordinator', lookup(15))
+      const ensured = ensure(cluster)
+      await cluster.runtime.advance(6_000)
+      const message = expect.stringContaining('transaction.state.log.replication.factor=1')
+      expect(ensured.now().error).toMatchObject({ code: 'TRANSPORT', retriable: true, message })
+      expect(factors(cluster)).toEqual([])
+    })
+
+    test('gets three replicas if the other brokers start during the lookup', async () => {
+      const internalOn: number[] = []
+      const cluster = missing(1, { holds: 3, internalOn })
+      cluster.connection.always('FindCoordinator', () => {
+        internalOn.push(1, 2, 3)
+        return lookup(0)
+      })
+      ensure(cluster)
+      await cluster.runtime.advance(500)
+      expect(factors(cluster)).toEqual([3])
+    })
+
+    test.each<[string, number, Partial<TopicSpec>, number, string | undefined]>([
+      ['the lookup is denied', 53, {}, 3, 'set the option replicationFactor'],
+      ['the lookup is denied, and the factor is given', 53, { replicationFactor: 1 }, 1, undefined],
+      ['the lookup is denied, and the topic is temporary', 53, { isTemporary: true }, 1, undefined],
+      ['the server has no transactions', 42, {}, 1, undefined],
+    ])('with one broker, where %s', async (_, errorCode, changes, factor, advice) => {
+      const cluster = missing(1)
+      cluster.connection.always('FindCoordinator', lookup(errorCode))
+      const ensured = ensure(cluster, changes)
+      await cluster.runtime.advance(500)
+      expect(factors(cluster)).toEqual([factor])
+      const error = { code: 'TOPIC', message: expect.stringContaining(advice ?? '') }
+      expect(ensured.now()).toMatchObject(advice === undefined ? { state: 'fulfilled' } : { error })
+    })
+  })
+
   test('never gets fewer replicas than were asked for', async () => {
     const cluster = missing(2)
     const ensured = ensure(cluster, { replicationFactor: 3 })
@@ -268,7 +313,14 @@ describe('a topic that is missing', () => {
   test('is used if another client created it meanwhile (error 36)', async () => {
     const cluster = missing()
     cluster.connection.next('CreateTopics', { errorCode: 36, errorMessage: 'exists' })
-    cluster.connection.next('Metadata', absent(topic), metadataOf([]), absent(topic), metadataOf([topic]))
+    cluster.connection.next(
+      'Metadata',
+      absent(topic),
+      metadataOf([]),
+      absent(topic),
+      absent(topic),
+      metadataOf([topic]),
+    )
     const ensured = ensure(cluster)
     await cluster.runtime.advance(500)
     expect(ensured.now().state).toBe('fulfilled')

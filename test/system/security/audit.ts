@@ -88,6 +88,8 @@ export class Audit {
       runtime: unmeasuredRuntime,
       requestTimeoutMs: 30_000,
       topic: this.names.topic,
+      // An installer may not look up what shows that the cluster has only one broker.
+      replicationFactor: 1,
       ...options,
     })
     onTestFinished(async () => {
