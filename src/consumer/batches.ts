@@ -1,5 +1,6 @@
 /** `read`: the batches of a loop, as users get them. */
 import { leavable } from '../base/leavable.js'
+import { BatchSizes } from './batch-sizes.js'
 import type { CombinedBatch } from './combined.js'
 import { offsetsOf } from './cursor.js'
 import { Loop } from './loop.js'
@@ -14,14 +15,17 @@ const left = new Error('The loop was left')
 type NextBatch<Batch> = (loop: Loop, plan: ReadPlan) => Promise<Batch[] | undefined>
 
 export function batchesOf<T>(owner: ReadOwner, plan: ReadPlan, next: NextBatch<T>): AsyncIterableIterator<T> {
-  const loop = new Loop(owner, plan)
-  return leavable(iterate(owner, loop, plan, next), () => loop.end(left))
+  const timeoutMs = plan.setsMaxMessages ? undefined : owner.progressTimeoutMs?.()
+  const sizes = timeoutMs === undefined ? undefined : new BatchSizes(owner.services.runtime, timeoutMs, owner.warn)
+  const loop = new Loop(owner, plan, sizes)
+  return leavable(iterate(owner, loop, plan, sizes, next), () => loop.end(left))
 }
 
 async function* iterate<Batch>(
   owner: ReadOwner,
   loop: Loop,
   plan: ReadPlan,
+  sizes: BatchSizes | undefined,
   next: NextBatch<Batch>,
 ): AsyncGenerator<Batch> {
   const watch = owner.watchLoop?.()
@@ -33,6 +37,7 @@ async function* iterate<Batch>(
         watch?.holds()
         yield held.pop() as Batch
         watch?.waits()
+        sizes?.trackHandled()
       }
       loop.trackHeld(0)
     }

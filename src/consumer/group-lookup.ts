@@ -27,7 +27,7 @@ export function groupLookup(services: Services, { groupId, ...place }: OffsetsPl
   return {
     start: (partition) =>
       storedStart(
-        { cluster, reading, warn: () => undefined },
+        { cluster, reading, warn: () => undefined, isLookup: true },
         { ...place, partition },
         reading.group(groupId),
         positionsTopic,

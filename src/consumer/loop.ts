@@ -8,12 +8,13 @@
 import { coordinationError, isCoordinationError, retriableError } from '../base/errors.js'
 import { linkedSignal, whenAborted, withSignal } from '../base/linked-signal.js'
 import { Notifier } from '../base/notifier.js'
-import { sleep } from '../base/runtime.js'
+import { dateOf, sleep } from '../base/runtime.js'
 import { thrownText } from '../base/thrown.js'
 import { cappedAt } from '../kafka/requests/deadline.js'
 import { askPartitionCount } from '../kafka/requests/partition-count.js'
 import { retryRequest } from '../kafka/requests/retry.js'
 import { nameOf, offsetAt, type ReadPosition, type Source } from '../kafka/requests/source.js'
+import type { BatchSizes } from './batch-sizes.js'
 import { Cursor, offsetsOf } from './cursor.js'
 import { FetchBuffer, type TimedRecord } from './fetch/fetch-buffer.js'
 import type { LogChange } from './fetch/log-change.js'
@@ -23,7 +24,7 @@ import type { ReadPlan, Start } from './options.js'
 import type { ReadOwner } from './owner.js'
 import { type Reading, sharedReading } from './reading.js'
 import { timeBatch } from './slow-batch.js'
-import { chosenStart, firstStart, noOffsetError, type StoredStart, storedStart } from './start.js'
+import { chosenStart, firstStart, noOffsetError, overwrittenError, type StoredStart, storedStart } from './start.js'
 
 export interface Taken {
   readonly buffer: FetchBuffer
@@ -54,6 +55,7 @@ const refreshMs = { first: 60_000, later: 24 * 60 * 60_000 }
 export class Loop {
   readonly #owner: ReadOwner
   readonly #plan: ReadPlan
+  readonly #sizes: BatchSizes | undefined
   readonly #reading: Reading
   readonly #group: Group | undefined
   readonly #ending = new AbortController()
@@ -74,15 +76,15 @@ export class Loop {
   readonly #change = new Notifier()
   /** Called with each buffer before its first Fetch. */
   onBuffer: (buffer: FetchBuffer) => void = () => undefined
-  /** Hears that a partition's log is no longer the one that was read. By default that is logged. */
-  onJump: (text: string, change: LogChange) => void = (text, { to }) => {
-    const prefix = this.#group === undefined ? 'The' : `Group '${this.#group.id}':`
-    this.#owner.services.diagnostics.alert(this.#owner.subject, `${prefix} ${text}. Reading continues at ${to}`)
-  }
+  /** Hears that a partition's log is no longer the one that was read. By default that is reported. */
+  onJump: (text: string, change: LogChange, buffer: FetchBuffer) => void = (text, change, buffer) =>
+    this.#reportJump(text, change, buffer)
 
-  constructor(owner: ReadOwner, plan: ReadPlan) {
+  /** With `sizes`, a batch holds no more than they allow. */
+  constructor(owner: ReadOwner, plan: ReadPlan, sizes?: BatchSizes) {
     this.#owner = owner
     this.#plan = plan
+    this.#sizes = sizes
     this.#reading = sharedReading(owner.services)
     this.#group = plan.groupId === undefined ? undefined : this.#reading.group(plan.groupId)
     const { signal, unlink } = linkedSignal([owner.signal, plan.signal, this.#ending.signal])
@@ -105,7 +107,7 @@ export class Loop {
   /** Records how many messages the user's handler holds from now on. */
   trackHeld(count: number): void {
     this.#stopTiming?.()
-    this.#stopTiming = timeBatch(this.#owner, this.#plan, count)
+    if (this.#sizes === undefined) this.#stopTiming = timeBatch(this.#owner, this.#plan, count)
   }
 
   /** Begins to read. Call it once, before `next`. */
@@ -134,7 +136,7 @@ export class Loop {
   /** The next records of any partition. Undefined when all partitions have reached their ends. */
   async next(): Promise<Taken | undefined> {
     const first = await this.#firstReady()
-    return first && (await this.#take(first, this.#reading.fetcher.budget.room(this.#plan.maxMessages)))
+    return first && (await this.#take(first, this.#beginBatch([first])))
   }
 
   /**
@@ -146,12 +148,13 @@ export class Loop {
     const starting = ready.filter(({ mustCommitStart }) => mustCommitStart)
     // More partitions may become ready during the commit, so the next call makes the batch.
     if (starting.length > 0) return await this.#commitStarts(starting).then(() => [])
-    const room = this.#reading.fetcher.budget.room(this.#plan.maxMessages)
+    const room = this.#beginBatch(ready)
     const batch: Taken[] = []
     try {
       // A partition that finds no room keeps its place, so it comes before the others in the next batch.
       for (const partition of ready) {
         if (room.records <= 0 || room.bytes <= 0) break
+        if (this.#sizes?.roomFor(partition.buffer.source.topic) === 0) continue
         const taken = await this.#take(partition, room)
         if (taken.records.length > 0) batch.push(taken)
       }
@@ -180,15 +183,21 @@ export class Loop {
     }
   }
 
+  #beginBatch(partitions: readonly OpenPartition[]): Room {
+    this.#sizes?.begin(new Set(partitions.map(({ buffer }) => buffer.source.topic)))
+    return this.#reading.fetcher.budget.room(this.#plan.maxMessages)
+  }
+
   async #take(partition: OpenPartition, room: Room): Promise<Taken> {
     const { buffer, cursor } = partition
     if (partition.mustCommitStart === true) await this.#commitStarts([partition])
-    const { position } = buffer
-    const records = buffer.isReady ? await buffer.take(room) : []
+    const { position, source } = buffer
+    const records = buffer.isReady ? await buffer.take(room, this.#sizes?.roomFor(source.topic)) : []
     this.#signal.throwIfAborted()
+    this.#sizes?.trackTaken(source.topic, records.length)
     this.#ready.delete(partition)
     if (buffer.isReady) this.#ready.add(partition)
-    if (buffer.isDone) this.#unfinished.delete(buffer.source)
+    if (buffer.isDone) this.#unfinished.delete(source)
     if (cursor !== undefined) {
       if (records.length > 0 && this.#owner.writer?.commits.trackBatch()) {
         this.#owner.warn(
@@ -297,6 +306,7 @@ export class Loop {
       positionsTopic = await writer?.positionsTopic()
       stored = await storedStart(context, source, group, positionsTopic)
       if (stored === undefined) group.trackFirstStart(source)
+      if (stored?.ownOffset !== undefined) throw overwrittenError(source, group.id, stored.ownOffset, stored.offset)
     }
     const neverFitted = this.#exceedsShards(stored?.firstPartitions ?? count)
     if (this.#exceedsShards(count)) this.#owner.counted?.(source.topic, count, neverFitted)
@@ -336,10 +346,24 @@ export class Loop {
       // Old offsets lack the partition count, so they are committed again with one.
       if (stored?.isOurs !== true || stored.firstPartitions === undefined) cursor.refresh()
     }
+    const onJump = (text: string, change: LogChange): void => this.onJump(text, change, buffer)
     // A position at or behind the end needs no fetch, unless it belongs to a log that is gone.
-    if (buffer.isDone) await fetcher.checkPosition(buffer, undefined, this.onJump)
-    if (!buffer.isDone) fetcher.keepFilling(buffer, this.onJump)
+    if (buffer.isDone) await fetcher.checkPosition(buffer, undefined, onJump)
+    if (!buffer.isDone) fetcher.keepFilling(buffer, onJump)
     this.#markReady(partition)
+  }
+
+  #reportJump(text: string, { kind, to }: LogChange, { source, fetchFrom }: FetchBuffer): void {
+    const { diagnostics, notices, runtime } = this.#owner.services
+    const group = this.#group?.id
+    const prefix = group === undefined ? 'The' : `Group '${group}':`
+    diagnostics.alert(this.#owner.subject, `${prefix} ${text}. Reading continues at ${to}`)
+    if (kind !== 'removed') return
+    const reader = group === undefined ? 'a loop' : `the group '${group}'`
+    notices.add(
+      `${nameOf(source)} ${reader}`,
+      `Retention has deleted the records at the offsets ${fetchFrom.offset} to ${to - 1n} of ${nameOf(source)} before ${reader} read them (noticed at ${dateOf(runtime.wallNow()).toISOString()}); raise the topic's retention, or keep its readers from falling behind`,
+    )
   }
 
   /** Opens partitions that were added. A reading up to the ends keeps to those of its call. */

@@ -50,6 +50,9 @@ export interface ReadOptions extends TableOptions {
   /**
    * The maximum number of messages in one batch. The default and the upper limit are 5000, and a greater value causes a
    * warning. Batches are smaller if the client reads many partitions. Lower it if your handler is slow.
+   *
+   * Without this option, a leader under `progressTimeoutMs` begins with one message, and fits each batch to the speed
+   * of your handler.
    */
   readonly maxMessages?: number | undefined
 }

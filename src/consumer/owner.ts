@@ -34,6 +34,8 @@ export interface ReadOwner {
   sendsSettled(): Promise<unknown>
   /** Called when the user asks a loop for its first batch. */
   watchLoop?(): LoopWatch | undefined
+  /** The progress timeout that runs while a handler holds a batch, if there is one. */
+  progressTimeoutMs?(): number | undefined
   /** How many shards share each topic, if that number is fixed. */
   readonly shards?: number | undefined
   /**

@@ -1,4 +1,7 @@
-/** Warns of a large batch that a slow handler holds, because nothing commits and no shard moves until its end. */
+/**
+ * Warns of a large batch that a slow handler holds, because nothing commits and no shard moves until its end. Under a
+ * progress timeout, `batch-sizes.ts` keeps batches short instead.
+ */
 import type { ClosableRuntime } from '../base/closable-runtime.js'
 import { whenAborted } from '../base/linked-signal.js'
 import { alertOnce } from '../services/alert-once.js'

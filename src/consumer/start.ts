@@ -3,6 +3,7 @@
  */
 
 import { coordinationError } from '../base/errors.js'
+import { shellWord } from '../base/shell-word.js'
 import { landmarkIn, landmarkText, type PositionRow } from '../format/position.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
 import { isUndecidedOffset } from '../kafka/requests/error-table.js'
@@ -47,6 +48,8 @@ export interface StartContext {
   readonly reading: Reading
   /** Logs each text once. */
   warn(text: string): void
+  /** No loop will begin at the result. Such a caller, as an export, may lack the permission to read positions. */
+  readonly isLookup?: boolean
 }
 
 export interface StoredStart extends PositionRow {
@@ -60,7 +63,7 @@ export interface StoredStart extends PositionRow {
 
 /** Undefined if the group has neither an offset nor a position. Waits while consumers of the group run. */
 export async function storedStart(
-  { cluster, reading, warn }: StartContext,
+  { cluster, reading, warn, isLookup }: StartContext,
   source: Source,
   group: Group,
   positionsTopic: string | undefined,
@@ -76,13 +79,9 @@ export async function storedStart(
     const isOurs = (word === 'mandate' || word === 'mandate-landmark') && clusterId === cluster.metadata.clusterId
     const firstPartitions = firstPartitionsIn(cluster, metadata)
     const isMirrored = /^mandate(-landmark|-count)? /.test(metadata ?? '') && clusterId !== cluster.metadata.clusterId
-    // An export may lack the permission to read positions.
-    const own = isMirrored && positionsTopic ? await positionIn(positionsTopic).catch(() => undefined) : undefined
+    const asking = isMirrored && positionsTopic ? positionIn(positionsTopic) : undefined
+    const own = await (isLookup ? asking?.catch(() => undefined) : asking)
     const ownOffset = own?.offset === offset || isOtherTopic(own?.topicId, topicId) ? undefined : own?.offset
-    if (ownOffset !== undefined)
-      warn(
-        `A mirror has overwritten the offset ${ownOffset} of the group '${group.id}' in ${nameOf(source)} with ${offset} from the cluster ${clusterId}. Reading continues there, and ${offset > ownOffset ? 'skips' : 'repeats'} the messages between them. Exclude the group from the mirror. To go back, stop the readers and run kafka-consumer-groups.sh --reset-offsets --to-offset ${ownOffset} for that partition`,
-      )
     if (!isOurs) return { offset, leaderEpoch, topicId, isOurs, isMirrored, ownOffset, firstPartitions }
     const identity =
       word === 'mandate' ? { topicId: storedIdentity } : { topicId, landmark: landmarkIn(storedIdentity) }
@@ -172,6 +171,13 @@ async function offsetOf(cluster: Cluster, source: Source, start: Exclude<Start, 
   const end = await offsetAt(cluster, source, 'stable')
   const found = await offsetAt(cluster, source, start.time)
   return found < 0n || found > end ? end : found
+}
+
+/** Only an operator knows whether the other cluster's readers have handled the messages between the two offsets. */
+export function overwrittenError(source: Source, groupId: string, own: bigint, mirrored: bigint): Error {
+  const command = `kafka-consumer-groups.sh --bootstrap-server BROKER --group ${shellWord(groupId)} --topic ${source.topic}:${source.partition} --reset-offsets --execute`
+  const message = `A mirror has overwritten the offset ${own} of the group '${groupId}' in ${nameOf(source)} with ${mirrored} from another cluster. Exclude the group from the mirror, and stop its readers. Then run \`${command}\` with \`--to-offset ${own}\` to go on where this cluster's readers stopped, or with \`--to-offset ${mirrored}\` to ${mirrored > own ? 'skip' : 'repeat'} the messages between the two`
+  return coordinationError('CONFIG', message, { option: 'groupId' })
 }
 
 export function noOffsetError(source: Source, groupId: string): Error {

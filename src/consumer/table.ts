@@ -38,23 +38,42 @@ const defaultTombstoneMs = 24 * 60 * 60_000
 /** Topics whose settings a client may not read. Each further question would only be logged by the broker as denied. */
 const undescribed = new WeakMap<Services, Set<string>>()
 
-/** @throws `FORMAT` for a key that has a value and is not UTF-8: as text, different keys would become one. */
+/**
+ * @throws `FORMAT` for a key that has a value and is not UTF-8: as text, different keys would become one. `TOPIC` if
+ *   compaction may have spoilt two readings in a row.
+ */
 export async function tableOf(owner: ReadOwner, plan: ReadPlan): Promise<Map<string, Buffer>> {
+  const first = await tryTable(owner, plan)
+  // The cleaner has just run, so a second reading is shorter, and unlikely to meet it again.
+  const table = first instanceof Map ? first : await tryTable(owner, plan)
+  if (table instanceof Map) return table
+  const { topic, setting, risk, tookMs } = table
+  const message = `The table of '${topic}' was read twice, and each time it ${risk}. Raise ${setting} of the topic well above the ${Math.ceil(tookMs)} ms that a reading took`
+  throw coordinationError('TOPIC', message, { topic, setting })
+}
+
+/** Why a reading may be wrong, and the topic's setting that prevents it. */
+interface Doubt {
+  readonly topic: string
+  readonly setting: string
+  readonly risk: string
+  readonly tookMs: number
+}
+
+async function tryTable(owner: ReadOwner, plan: ReadPlan): Promise<Map<string, Buffer> | Doubt> {
   const { runtime } = owner.services
   const startedAt = runtime.monotonicNow()
   const partitions = await readRows(owner, plan)
-  const ms = runtime.monotonicNow() - startedAt
+  const tookMs = runtime.monotonicNow() - startedAt
   const overtaken = partitions.find(({ buffer }) => buffer.chase?.isOvertaken)?.buffer.source.topic
   if (overtaken !== undefined) {
-    owner.warn(
-      `The table of '${overtaken}' may lack a key that was rewritten during the call, or have an older value of it, because compaction removed records before they were read. Raise min.compaction.lag.ms of the topic above the duration of table()`,
-    )
+    const risk = 'may have missed the newest value of a key, because compaction removed records before they were read'
+    return { topic: overtaken, setting: 'min.compaction.lag.ms', risk, tookMs }
   }
   const holed = partitions.find(({ buffer }) => buffer.chase?.hasLateHole)?.buffer.source.topic
-  if (holed !== undefined && ms >= (await tombstoneMs(owner, plan, holed))) {
-    owner.warn(
-      `The table of '${holed}' may have a key that was deleted, because reading it took longer than the topic keeps tombstones. Raise delete.retention.ms of the topic above the duration of table()`,
-    )
+  if (holed !== undefined && tookMs >= (await tombstoneMs(owner, plan, holed))) {
+    const risk = 'may have kept a deleted key, because reading took longer than the topic keeps tombstones'
+    return { topic: holed, setting: retentionSetting, risk, tookMs }
   }
   return merged(partitions)
 }

@@ -90,6 +90,11 @@ export type ClientHealth = WithJson<{
   /** One entry for each role in which this client takes part, or has stopped taking part after a failure. */
   readonly roles: readonly RoleHealth[]
   /**
+   * What an operator should know, and what is no fault of this process: that retention has deleted records before a
+   * `read` got them. A notice stays for a day. Absent if there is none.
+   */
+  readonly notices?: readonly string[]
+  /**
    * The topics that this client has been reading from their start for more than a second. Such a read is not a fault.
    * Absent if there is none.
    */
@@ -282,10 +287,15 @@ export class HealthRegistry {
   }
 
   /** The health of every role that the client leads or campaigns for, or stopped campaigning for. */
-  health(isOpen: boolean, reading: readonly ReadProgress[] = []): ClientHealth {
+  health(isOpen: boolean, reading: readonly ReadProgress[] = [], notices: readonly string[] = []): ClientHealth {
     const roles = [...this.#entries].map(([role, entry]) => this.#healthOf(role, entry))
     const isHealthy = isOpen && roles.every((role) => role.isHealthy)
-    return withJson<ClientHealthFields>({ isHealthy, roles, ...(reading.length > 0 && { reading }) })
+    return withJson<ClientHealthFields>({
+      isHealthy,
+      roles,
+      ...(notices.length > 0 && { notices }),
+      ...(reading.length > 0 && { reading }),
+    })
   }
 
   #recordIn(records: Map<Role, FailingCalls>, role: Role, leaseMs: number): FailingCalls {

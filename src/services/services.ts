@@ -40,6 +40,7 @@ import { LazyTopic } from '../topics/table/lazy-topic.js'
 import { ClockJumpDetector } from './clock-jump-detector.js'
 import { closableConnection, type RequestObserver } from './closable-connection.js'
 import { HealthRegistry } from './health.js'
+import { Notices } from './notices.js'
 import { RequestFailures } from './request-failures.js'
 import { emptyRoleMemory, type RoleMemory } from './role-memory.js'
 import { SendBacklog } from './send-backlog.js'
@@ -63,6 +64,7 @@ export interface Services {
   readonly userWork: UserWork
   readonly notes: NotesLog
   readonly firstReads: FirstReads
+  readonly notices: Notices
   /** The log of the coordination topic, found, made and checked at first use. */
   log(deadline: Deadline): Promise<CoordinationLog>
   /** Finds a topic, creates it if the spec says so, checks it, and returns a tailer that closes with the client. */
@@ -208,6 +210,7 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
     lastWriteAt: Number.NEGATIVE_INFINITY,
     notes: new NotesLog({ settings, cluster, diagnostics, tail }),
     firstReads,
+    notices: new Notices(runtime),
     log: ({ signal }) => log.create(signal),
     tail,
     transactionVersion: transactionVersionAsker(cluster),

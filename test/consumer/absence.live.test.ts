@@ -85,24 +85,27 @@ for (const kind of tieredKinds(100_000)) {
       const proxy = await startFrameProxy(cluster().bootstrap)
       onTestFinished(() => proxy.close())
       proxy.rule({ api: 'Fetch', times: Number.POSITIVE_INFINITY }, { do: 'delay', ms: 300 })
-      const warnings: string[] = []
-      const client = connect({ brokers: [...proxy.bootstrap] }, warnings)
+      const client = connect({ brokers: [...proxy.bootstrap] })
       const calls = rounds(4, 19)
       const startedAt = performance.now()
-      let wrong = 0
+      let [wrong, refused] = [0, 0]
       try {
         await eventually(() => version > 20)
         for (let call = 0; call < calls; call++) {
           const before = version
-          const table = await client.table('hot')
-          if (!table.has('cold') || !(Number(table.get('hot')) >= before)) wrong += 1
+          const table = await client.table('hot').catch((error: unknown) => {
+            expect(error).toMatchObject({ code: 'TOPIC', setting: 'min.compaction.lag.ms' })
+          })
+          if (table === undefined) refused += 1
+          else if (!table.has('cold') || !(Number(table.get('hot')) >= before)) wrong += 1
         }
       } finally {
         isDone = true
         await writing
       }
-      tell(`${calls} tables in ${Math.round(performance.now() - startedAt)} ms, ${warnings.length} with a warning`)
+      tell(`${calls} tables in ${Math.round(performance.now() - startedAt)} ms, ${refused} refused`)
       expect(wrong).toBe(0)
+      expect(refused).toBeLessThan(calls)
     })
 
     testWhere(isLongForm, 'ends behind the last batch of a log whose tail is gone', async () => {

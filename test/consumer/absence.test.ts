@@ -6,7 +6,7 @@ import { probedClient } from '../roles/probed-client.js'
 import { ask, createTopics, numbers, openTransaction, recordOf, write } from '../support/input-topic.js'
 import { type Answerer, interposed } from '../support/interposed.js'
 import { withCause } from '../support/logger.js'
-import { clock, cluster, useCluster, watchedClient, withOrders } from '../support/memory.js'
+import { clock, cluster, failure, useCluster, watchedClient, withOrders } from '../support/memory.js'
 import { connect, follow, valuesOf } from './readers.js'
 
 useCluster(withOrders)
@@ -257,7 +257,7 @@ describe('a table under an eager cleaner', () => {
     expect(warnings).toEqual([])
   })
 
-  test('ends with a warning if the cleaner stays ahead', async () => {
+  test('is refused if the cleaner stays ahead', async () => {
     createTopics(1)
     let written = 0
     const rewrite = (): void => {
@@ -266,13 +266,34 @@ describe('a table under an eager cleaner', () => {
       cluster.clean('in', 0)
     }
     rewrite()
-    const { client, warnings } = oneBatchAtOnce(rewrite)
-    await clock.settle(client.table('in'))
-    expect(warnings).toEqual([expect.stringContaining('min.compaction.lag.ms')])
+    const setting = 'min.compaction.lag.ms'
+    expect(await failure(oneBatchAtOnce(rewrite).client.table('in'))).toMatchObject({
+      code: 'TOPIC',
+      topic: 'in',
+      setting,
+      message: expect.stringContaining(`Raise ${setting}`),
+    })
   })
 
-  test('warns if a tombstone may have gone during the call', async () => {
-    cluster.createTopic('in', { partitions: 1, configs: { 'delete.retention.ms': '0' } })
+  test('is whole if the cleaner stays ahead of only the first reading', async () => {
+    createTopics(1)
+    let written = 0
+    const { treated: lookups } = cluster.rule({ api: 'ListOffsets', times: 99 }, { do: 'delay', ms: 0 })
+    const rewrite = (): void => {
+      // Each reading looks up the start and the end.
+      if (lookups.length > 2) return
+      put(`cold ${written++}`, 'cold')
+      put('hot', String(written))
+      cluster.clean('in', 0)
+    }
+    rewrite()
+    const { client, warnings } = oneBatchAtOnce(rewrite)
+    const table = await clock.settle(client.table('in'))
+    expect([lookups.length, table.size, String(table.get('hot')), warnings]).toEqual([4, written + 1, `${written}`, []])
+  })
+
+  test('has no key whose tombstone went during the first reading', async () => {
+    cluster.createTopic('in', { partitions: 1, configs: { 'delete.retention.ms': '1000' } })
     for (const [key, value] of [
       ['a', 'a'],
       ['b', 'b'],
@@ -280,9 +301,10 @@ describe('a table under an eager cleaner', () => {
       ['c', 'c'],
     ] as const)
       put(key, value)
+    const slow = cluster.rule({ api: 'Fetch', skip: 1 }, { do: 'delay', ms: 1_500 })
     const { client, warnings } = oneBatchAtOnce(() => cluster.clean('in', 0))
-    await clock.settle(client.table('in'))
-    expect(warnings).toEqual([expect.stringContaining('delete.retention.ms')])
+    const table = clock.settle(client.table('in'))
+    expect([[...(await table).keys()], slow.treated.length, warnings]).toEqual([['b', 'c'], 1, []])
   })
 
   test('has a key whose old record retention removes during the call', async () => {

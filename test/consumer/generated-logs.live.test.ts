@@ -5,6 +5,7 @@ import { CoordinationClient } from '../../src/index.js'
 import type { KafkaCluster } from '../../tools/brokers/cluster.js'
 import { isKafkaBefore } from '../../tools/brokers/versions.js'
 import { isLongForm, tell } from '../support/form.js'
+import { changeSettings } from '../system/age/aged-topics.js'
 import { describeWithDisk } from './disk-suites.js'
 import { generateLogs, type Log, openTransactions, quickCleaner, topics } from './generated-logs.js'
 import { bytesOf, comparable, type PlainRecord, ReferenceReader } from './reference-reader.js'
@@ -158,6 +159,8 @@ function suite(cluster: () => KafkaCluster, folder: string, tiers?: TieredKind):
   })
 
   test.each(topics)('%s: table gives the newest value of each key', async (topic) => {
+    // The cleaner has finished, but `table` cannot know that, and refuses a topic that keeps no tombstones.
+    await changeSettings(cluster().bootstrap, [topic], { 'delete.retention.ms': '86400000' })
     for (const log of logsOf(topic)) {
       const wanted = new Map<string, Buffer>()
       for (const { key, value } of committedIn(log)) {

@@ -145,13 +145,25 @@ describe('a table that meets a hole', () => {
   }
 
   test.each([
-    [900, 0],
-    [1_100, 1],
-  ])('and takes %i ms gives %i warnings if tombstones stay for 1 s', async (ms, count) => {
+    [900, 1, 1],
+    [1_100, 1, 2],
+  ])('and takes %i ms %i time is read %i times if tombstones stay for 1 s', async (ms, times, readings) => {
     const { client, warnings } = await holed()
-    cluster.rule({ api: 'Fetch' }, { do: 'delay', ms })
-    await clock.settle(client.table('in'))
-    expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/'in'.*Raise delete.retention.ms/)))
+    cluster.rule({ api: 'Fetch', times }, { do: 'delay', ms })
+    const { treated } = cluster.rule({ api: 'ListOffsets', times: 99 }, { do: 'delay', ms: 0 })
+    expect([...(await clock.settle(client.table('in'))).keys()]).toEqual(['a', 'b'])
+    expect([treated.length, warnings]).toEqual([2 * readings, []])
+  })
+
+  test('is refused if both readings take longer than tombstones stay', async () => {
+    const { client } = await holed()
+    cluster.rule({ api: 'Fetch', times: 99 }, { do: 'delay', ms: 1_100 })
+    expect(await failure(client.table('in'))).toMatchObject({
+      code: 'TOPIC',
+      topic: 'in',
+      setting: 'delete.retention.ms',
+      message: expect.stringMatching(/'in' was read twice.*Raise delete.retention.ms .* \d+ ms/),
+    })
   })
 
   test('asks only once for settings that it may not read, and assumes a day', async () => {

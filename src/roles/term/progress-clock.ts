@@ -30,6 +30,10 @@ export class ProgressClock {
     this.#timeoutMs = timeoutMs
   }
 
+  get timeoutMs(): number {
+    return this.#timeoutMs
+  }
+
   start(onTimeout: () => void): void {
     this.#onTimeout = onTimeout
     // A job's earlier run may have left a loop with a batch, and never return to it.

@@ -14,6 +14,7 @@ export function termReader(term: Term): TermReader {
   return {
     ...plainOwner(services, { role }, term.signal, term.stalls),
     watchLoop: () => term.progressClock?.watchLoop(),
+    progressTimeoutMs: () => term.progressClock?.timeoutMs,
     async sendsSettled() {
       // Inside `transact` a loop would wait for the transaction that waits for it.
       term.producer.throwIfClosed('read')
