@@ -22,11 +22,13 @@ export function provideCroner(loaded: typeof Croner): void {
   croner = loaded
 }
 
-/** @throws `CONFIG` for an expression that cannot be read or is never due, and for an unknown time zone. */
+/** @throws `CONFIG` for an expression or a time zone that is unknown or ambiguous, and for a date that never comes. */
 export async function parseCron(cron: string, timeZone = 'UTC'): Promise<NextDue> {
   const wanted = "five fields such as '0 3 * * *', or six with the seconds first"
   // croner takes a text with a colon for a single date.
   if (typeof cron !== 'string' || cron.includes(':')) throw badValueError('cron', cron, wanted)
+  const hint = dialectHint(cron)
+  if (hint !== undefined) throw badValueError('cron', cron, `${wanted} (${hint})`)
   const zone = new TimeZone(timeZone)
   croner ??= await import('croner')
   const { Cron } = croner
@@ -48,8 +50,7 @@ export async function parseCron(cron: string, timeZone = 'UTC'): Promise<NextDue
       mode: '5-or-6-parts',
     })
   } catch (error) {
-    const why = dialectHint(cron) ?? thrownMessage(error)
-    throw badValueError('cron', cron, `${wanted} (${why})`)
+    throw badValueError('cron', cron, `${wanted} (${thrownMessage(error)})`)
   }
   const nextMatch: NextDue = (after) => {
     const next = times.nextRun(dateOf(after))

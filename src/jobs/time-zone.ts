@@ -7,28 +7,44 @@ import { isoTime } from '../base/iso-time.js'
 const dayMs = 86_400_000
 /**
  * `Intl` also takes Java's abbreviations, the zones of System V, two withdrawn names and, from Node.js 22 on, offsets.
+ * EST and MST are IANA's, but lack the daylight saving time of the places that people mean by them.
  */
-const notIana =
-  /^(?!(?:CET|EET|EST|GMT|HST|MET|MST|PRC|ROC|ROK|UCT|UTC|WET)$)(?:[a-z]{3}|SystemV\/.*|US\/Pacific-New|Canada\/East-Saskatchewan|[+-].*)$/i
+const misleading =
+  /^(?!(?:CET|EET|GMT|HST|MET|PRC|ROC|ROK|UCT|UTC|WET)$)(?:[a-z]{3}|SystemV\/.*|US\/Pacific-New|Canada\/East-Saskatchewan|[+-].*)$/i
+
+/** What people most often mean by an abbreviation. */
+const usualPlaces: readonly (readonly [RegExp, string])[] = [
+  [/^BST$/i, 'Europe/London'],
+  [/^IST$/i, 'Asia/Kolkata'],
+  [/^A[SD]T$/i, 'America/Halifax'],
+  [/^N[SD]T$/i, 'America/St_Johns'],
+  [/^E[SD]T$/i, 'America/New_York'],
+  [/^C[SD]T$/i, 'America/Chicago'],
+  [/^M[SD]T$/i, 'America/Denver'],
+  [/^P[SD]T$/i, 'America/Los_Angeles'],
+]
+
+function badZoneError(timeZone: string, readAs?: string): Error {
+  const usual = usualPlaces.find(([abbreviation]) => abbreviation.test(timeZone))?.[1]
+  const isPlace = readAs?.includes('/') === true && !misleading.test(readAs)
+  const place = usual ?? (isPlace ? readAs : 'Europe/Berlin')
+  const other = isPlace && readAs !== place ? ` (Node.js would read it as '${readAs}')` : ''
+  return badValueError('timeZone', timeZone, `an IANA name, such as '${place}'${other}`)
+}
 
 export class TimeZone {
   readonly name: string
-  /** Set if the given name is not IANA's, so that it may mean another place than its author thinks. */
-  readonly warning: string | undefined
   readonly #format: Intl.DateTimeFormat
 
-  /** @throws `CONFIG` for an unknown name. */
+  /** @throws `CONFIG` for an unknown name, and for one that may mean another place than its author thinks. */
   constructor(timeZone = 'UTC') {
-    const wanted = "an IANA name, such as 'Europe/Berlin'"
     try {
       this.#format = new Intl.DateTimeFormat('en', { timeZone, timeZoneName: 'longOffset' })
     } catch {
-      throw badValueError('timeZone', timeZone, wanted)
+      throw badZoneError(timeZone)
     }
     this.name = this.#format.resolvedOptions().timeZone
-    this.warning = notIana.test(timeZone)
-      ? `The time zone '${timeZone}' is not an IANA name, and is taken as ${this.name}; give timeZone (--time-zone) ${wanted}`
-      : undefined
+    if (misleading.test(timeZone)) throw badZoneError(timeZone, this.name)
   }
 
   /** Local time minus UTC, in ms. */

@@ -39,6 +39,9 @@ test.each([
   [['--missed', 'skip'], 'need --cron'],
   [['--clock-set-back', 'run'], 'needs --cron or --once-per'],
   [['--cron', 'CRON_TZ=Asia/Tokyo 0 3 * * *'], '--time-zone'],
+  [['--cron', '0 12 * * ? *'], "you probably mean '0 12 * * *'"],
+  [['--cron', '0 0 12 ? * 2'], "'0 0 12 * * MON'"],
+  [['--cron', '@daily', '--time-zone', 'BST'], "'Europe/London'"],
 ])('run %j is refused before a broker is needed', async (flags, message) => {
   expect(await mandate(['run', 'job', ...flags, '--', 'true'])).toMatchObject({
     code: 2,
@@ -46,13 +49,11 @@ test.each([
   })
 })
 
-test('run --cron prints the next three due times, and warns of a doubtful expression and zone', async () => {
+test('run --cron prints the next three due times', async () => {
   await using broker = await startDevBroker()
-  const flags = ['--brokers', broker.bootstrap.join(), '--cron', '0/2 * * * ? *', '--time-zone', 'BST']
+  const flags = ['--brokers', broker.bootstrap.join(), '--cron', '0/2 * * * * *', '--time-zone', 'Asia/Dhaka']
   const { stderr } = await mandate(['run', 'job', ...flags, '--', 'sh', '-c', 'kill $PPID'])
   expect(stderr).toMatch(/"job" is next due at (\S+\+06:00(, |\n)){3}/)
-  expect(stderr).toContain("you probably mean '0/2 * * * *'")
-  expect(stderr).toContain('Asia/Dhaka')
 })
 
 test('a command that cannot be started leaves its period to the next start', async () => {

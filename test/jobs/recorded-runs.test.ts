@@ -266,14 +266,6 @@ test('a run whose term begins while the list is read is listed as running', asyn
   ])
 })
 
-test.each([
-  [{ cron: '0 8 * * ? *' }, /seconds first/],
-  [{ timeZone: 'BST' }, /'BST'/],
-])('the warning about %j carries the role', async (options, words) => {
-  await start('a', nothing, options)
-  expect(warnings).toEqual([warning(words)])
-})
-
 test('the warning about a third attempt carries the role', async () => {
   for (const id of ['a', 'b', 'c']) killProcess(await start(id, untilStopped, { leaseMs: 3_000 }))
   expect(warnings).toContainEqual(warning(/begins attempt 3/))

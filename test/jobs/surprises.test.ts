@@ -70,12 +70,15 @@ test.each([
   ['0 12 * * ? *', '0 12 * * *'],
   ['0/15 * * * ? *', '0/15 * * * *'],
   ['0 8 ? * 2-6 *', '0 8 * * MON-FRI'],
-])("AWS's %s is scheduled with a warning", async (cron, meant) => {
-  expect((await start(cron)).health().roles).toMatchObject([{ activity: 'leading' }])
-  expect(warnings).toEqual([expect.stringContaining(`you probably mean '${meant}'`)])
-})
-
-test.each([
+  ['0 6 1 * ? *', '0 6 1 * *'],
+  ['0 0 12 ? * 2', '0 0 12 * * MON'],
+  ['0 0 12 ? * 2', '0 0 12 * * TUE'],
+  ['0 0 9 ? * 1-5', '0 0 9 * * SUN-THU'],
+  ['0 0 9 ? * 5-7', '0 0 9 * * FRI-SUN'],
+  ['0 0 9 ? * MON,6', '0 0 9 * * MON,FRI'],
+  ['0 0 9 ? * 6L', '0 0 9 * * FRIL'],
+  ['0 0 9 ? * 6#3', '0 0 9 * * FRI#3'],
+  ['0 0 9 ? * L', '0 0 9 * * SAT'],
   ['0 18 ? * MON-FRI *', '0 18 * * MON-FRI'],
   ['cron(15 10 ? * 6L 2027)', '15 10 * * FRIL'],
   ['0 15 10 ? * 3#2 *', '0 15 10 * * TUE#2'],
@@ -87,7 +90,8 @@ test.each([
 })
 
 test.each([
-  [' cron( 0  8 ? * l * ) ', /AWS's form.*'0 8 \* \* SAT'\. It runs as written/],
+  [' cron( 0  8 ? * l * ) ', /AWS's form.*'0 8 \* \* SAT'$/],
+  ['0 0 12 ? * 2', /'0 0 12 \* \* MON' if the line is from Quartz.*'0 0 12 \* \* TUE' if 1 is Monday/],
   ['0 0 8 ? * 1/2,7 2030', /Quartz's form.*'0 0 8 \* \* SUN\/2,SAT', which is due in every year and not only in 2030/],
   ['0 8 ? * 4,5,12 *', /'0 8 \* \* WED,THU,12'/],
   [' TZ="Asia/Tokyo"  0 3 * * * ', /write '0 3 \* \* \*', and give 'Asia\/Tokyo' as/],
@@ -97,6 +101,19 @@ test.each([
 
 test.each(['0 ? * * *', '0 0 8 * * ?', '0 0 0 8 ? * 2 *'])('%s is not taken for another dialect', (cron) => {
   expect(dialectHint(cron)).toBeUndefined()
+})
+
+test.each([
+  ['0 0 12 * * ?', '03-26T12:00'],
+  ['0 0 12 ? * MON', '03-29T12:00'],
+  ['0 0 12 ? * MON#2', '04-12T12:00'],
+  ['0 0 12 ? * */2', '03-27T12:00'],
+  ['0 0 12 ? * 0', '03-28T12:00'],
+  ['0 0 12 * * 2', '03-30T12:00'],
+  ['0 12 ? * 2', '03-30T12:00'],
+  ['0 12 * * * *', '03-26T11:12'],
+])('%s has one meaning, and is due at %s', async (cron, wanted) => {
+  expect((await parseCron(cron))(clock.wallNow())).toBe(Date.parse(`2027-${wanted}Z`))
 })
 
 test.each([
@@ -121,13 +138,26 @@ test.each([
   expect([dueAt, new TimeZone(zone).textOf(dueAt)]).toEqual([Date.parse(wanted), wanted])
 })
 
-test("a zone that is not IANA's is taken with a warning", async () => {
-  await start('@daily', { timeZone: 'BST' })
-  expect(warnings).toEqual([expect.stringMatching(/'BST'.*Asia\/Dhaka/)])
-  const warns = (name: string): boolean => new TimeZone(name).warning !== undefined
-  const others = ['IST', 'pst', 'AST', 'SystemV/EST5', 'US/Pacific-New', 'Canada/East-Saskatchewan']
+test.each([
+  ['BST', /'Europe\/London'.*'Asia\/Dhaka'/],
+  ['IST', /'Asia\/Kolkata'/],
+  ['pst', /'America\/Los_Angeles'/],
+  ['EST', /'America\/New_York'/],
+  ['EDT', /'America\/New_York'/],
+  ['AST', /'America\/Halifax'/],
+  ['JST', /'Asia\/Tokyo'/],
+  ['SystemV/EST5', /such as '(?!SystemV)/],
+  ['US/Pacific-New', /IANA/],
+  ['+02:00', /such as 'Europe/],
+])('schedule refuses the zone %s, and names one to write', async (timeZone, wanted) => {
+  const scheduled = member('a').schedule('job', '@daily', async () => {}, { timeZone })
+  const refusal = { code: 'CONFIG', option: 'timeZone', message: expect.stringMatching(wanted) }
+  await expect(scheduled).rejects.toMatchObject(refusal)
+})
+
+test("IANA's names are taken", () => {
   const iana = ['UTC', 'CET', 'GB', 'Asia/Kolkata', 'Europe/Kyiv', 'US/Eastern', ...Intl.supportedValuesOf('timeZone')]
-  expect([...others, ...iana].filter(warns)).toEqual(others)
+  for (const name of iana) expect(() => new TimeZone(name)).not.toThrow()
 })
 
 describe("after the broker's clock was a day ahead", () => {
