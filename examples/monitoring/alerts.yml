@@ -89,16 +89,16 @@ groups:
         annotations:
           summary: "A run of {{ $labels.role }} in {{ $labels.instance }} is delaying later runs. If it hangs, restart that process."
       - alert: MandateJobFailing
-        # Runs have failed, and none has succeeded on any replica. The three windows suit frequent and rare jobs.
+        # Runs have failed for good, and none has succeeded on any replica. The three windows suit frequent and rare jobs.
         expr: >
           (
-            sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="failed"}[3m])) > 1.5
+            sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="failed",reason!="retried"}[3m])) > 1.5
             unless sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="done"}[3m])) > 0
           ) or (
-            sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="failed"}[30m])) > 1.5
+            sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="failed",reason!="retried"}[30m])) > 1.5
             unless sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="done"}[30m])) > 0
           ) or (
-            sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="failed"}[3h])) > 0
+            sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="failed",reason!="retried"}[3h])) > 0
             unless sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="done"}[3h])) > 0
           )
         for: 1m

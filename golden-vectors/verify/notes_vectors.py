@@ -25,6 +25,8 @@ def encode(thing, fields):
     tagged = [struct.pack(">hhq", tag, 8, fields[name]) for tag, name in times if name in fields]
     if "reason" in fields:
         tagged.append(struct.pack(">hhh", 3, 2, REASONS.index(fields["reason"])))
+    repeats = enumerate(["retryAt", "failures", "stalls"], 4 if thing == "run" else 0)
+    tagged += [struct.pack(">hhq", tag, 8, fields[name]) for tag, name in repeats if name in fields]
     return row + struct.pack(">h", len(tagged)) + b"".join(tagged)
 
 

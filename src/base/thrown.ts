@@ -53,7 +53,7 @@ export function forgetCredentials(): void {
 
 /** Never throws. */
 export function describeThrown(thrown: unknown): Failure {
-  const errors = [...errorsIn(thrown, new Set())]
+  const errors = [...errorsIn(thrown)]
   const messages = errors.map((one, index) => safeText(ownMessageOf(one, index > 0)))
   const [message = ''] = messages
   const parts: string[] = []
@@ -96,7 +96,8 @@ export function fieldOf(value: unknown, name: PropertyKey): unknown {
   return orUndefined(() => Object(value)[name])
 }
 
-function errorsIn(thrown: unknown, found: Set<unknown>): Set<unknown> {
+/** The value, and the first few that it wraps as `cause` or `errors`. */
+export function errorsIn(thrown: unknown, found: Set<unknown> = new Set()): Set<unknown> {
   if (found.size >= maxErrors || found.has(thrown)) return found
   found.add(thrown)
   const errors = fieldOf(thrown, 'errors')

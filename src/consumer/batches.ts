@@ -43,7 +43,9 @@ async function* iterate<Batch>(
     }
     watch?.reachedEnd()
   } catch (error) {
-    if (error !== left) throw error
+    if (error === left) return
+    owner.threw?.()
+    throw error
   } finally {
     watch?.closed()
     loop.trackHeld(0)

@@ -36,6 +36,8 @@ export interface ReadOwner {
   watchLoop?(): LoopWatch | undefined
   /** The progress timeout that runs while a handler holds a batch, if there is one. */
   progressTimeoutMs?(): number | undefined
+  /** Called when a read rejects. */
+  readonly threw?: () => void
   /** How many shards share each topic, if that number is fixed. */
   readonly shards?: number | undefined
   /**

@@ -1,13 +1,13 @@
 /** Reports a run that holds up later runs. Health stays good, because a probe would kill a long run that is sound. */
 import { withSignal } from '../base/linked-signal.js'
 import { longestTimeoutMs, waitAtMost } from '../base/runtime.js'
-import type { Leadership } from '../roles/term/leadership.js'
+import type { Term } from '../roles/term/term.js'
 import type { Services } from '../services/services.js'
 
 /** Settles as `run`, which begins `now`. Warns once if it outlasts a minute and one due time, or ten due times. */
 export async function watchRun(
   { runtime, diagnostics, userWork }: Services,
-  { role, signal }: Leadership,
+  { role, signal }: Term,
   now: number,
   nextDue: (after: number) => number,
   run: Promise<void>,

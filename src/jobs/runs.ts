@@ -12,13 +12,13 @@ import { newestRunsFirst } from '../topics/notes-view.js'
 export interface DueRun {
   /** When the run was due, in ms since 1970. All times of a run are by the broker's clock. */
   readonly dueAt: number
-  /** The number of this attempt, from 1. It is above 1 if earlier attempts of the run were interrupted. */
+  /** The number of this attempt, from 1. It is above 1 if earlier attempts were interrupted or have failed. */
   readonly attempt: number
 }
 
 /** A run of a job, as `runs` lists it. It is either a recorded run, or the run that is due next. */
 export interface PastRun extends DueRun {
-  /** How the run ended, or `running` while it has not. The next run, which has not begun, has `due`. */
+  /** How the run ended, or `running` while it has not. The next run or attempt, which has not begun, has `due`. */
   readonly outcome: 'due' | RunOutcome
   /** The id of the leader that recorded the run. Absent for the run that is due next. */
   readonly memberId?: string
@@ -57,7 +57,9 @@ export async function runsOf(
     pastRun(run.outcome === 'running' && !isLive(run) ? { ...run, outcome: 'interrupted' } : run),
   )
   const { due } = rows
-  return due !== undefined && isLive(due) ? [{ dueAt: due.dueAt, attempt: 1, outcome: 'due' }, ...past] : past
+  if (due === undefined || !isLive(due)) return past
+  const repeated = due.retryAt === undefined ? undefined : past[0]
+  return [{ dueAt: (repeated ?? due).dueAt, attempt: (repeated?.attempt ?? 0) + 1, outcome: 'due' }, ...past]
 }
 
 function pastRun({ dueAt, attempt, outcome, memberId, beganAt, endedAt, lastDueAt, reason }: RunRow): PastRun {

@@ -108,6 +108,7 @@ const runs = [
   ...['done', 'failed', 'interrupted'].flatMap((outcome) =>
     ['none', 'no-leader', 'overlap'].map((reason) => ({ outcome, reason })),
   ),
+  { outcome: 'failed', reason: 'retried' },
   ...['none', 'no-leader', 'overlap', 'late'].map((reason) => ({ outcome: 'skipped', reason })),
 ]
 const steps = {

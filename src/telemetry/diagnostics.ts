@@ -187,7 +187,7 @@ export interface DiagnosticMessages {
     readonly outcome: string
     /** When the run was due, in ms since 1970 by the broker's clock. */
     readonly dueAt: number
-    /** The number of this attempt, from 1. It is above 1 if earlier attempts of the run were interrupted. */
+    /** The number of this attempt, from 1. It is above 1 if earlier attempts were interrupted or have failed. */
     readonly attempt: number
     /** When the run began, in ms since 1970. */
     readonly beganAt?: number | undefined
@@ -195,7 +195,10 @@ export interface DiagnosticMessages {
     readonly endedAt?: number | undefined
     /** For the outcome `skipped`, the last skipped due time, in ms since 1970. */
     readonly lastDueAt?: number | undefined
-    /** Why the job missed the due time: `no-leader`, `overlap` or `late`. */
+    /**
+     * Why the job missed the due time: `no-leader`, `overlap` or `late`. It is `retried` for a failed attempt that is
+     * to be followed by another.
+     */
     readonly reason?: string | undefined
   }
   /** A read of a topic from its start has taken over a second. It is reported every 5 s, and when it is complete. */

@@ -34,6 +34,7 @@ describe('the flags of a job', () => {
     [{ timeZone: 'UTC' }, '--time-zone and --missed need --cron'],
     [{ oncePer: hour, missed: 'run' }, '--time-zone and --missed need --cron'],
     [{ cron: '@daily', maxAttempts: 0 }, '--max-attempts is 0'],
+    [{ oncePer: hour, onError: 'retry' }, '--on-error needs --cron'],
     [{ maxAttempts: 2 }, '--max-attempts needs --cron'],
     [{ oncePer: hour, maxAttempts: 2 }, 'with --once-per, --interrupted skip'],
     [{ interrupted: 'run' }, '--interrupted needs --cron or --once-per'],
@@ -55,6 +56,7 @@ describe('the flags of a job', () => {
     ['--cron', '0 3 * * *', { cron: '0 3 * * *' }],
     ['--time-zone', 'Asia/Tokyo', { timeZone: 'Asia/Tokyo' }],
     ['--once-per', '1h', { oncePer: hour }],
+    ['--on-error', 'retry', { onError: 'retry' }],
     ['--missed', 'run', { missed: 'run' }],
     ['--missed', 'skip', { missed: 'skip' }],
     ['--interrupted', 'run', { interrupted: 'run' }],
@@ -102,8 +104,16 @@ describe('--cron', () => {
     expect(job.warnings).toEqual([expect.stringContaining('The command ended with 3')])
   })
 
+  test('with --on-error retry, starts a command that has failed again', async () => {
+    const job = jobOf(async (_, count) => endWith(count < 3 ? 3 : 0))
+    schedule(job, '0 10 * * *', { onError: 'retry' })
+    await clock.advance(40_000)
+    expect(await outcomes()).toEqual(['due', 'done', 'failed', 'failed'])
+    expect(job.starts.at(-1)).toEqual({ MANDATE_DUE: '2027-01-01T10:00:00.000Z', MANDATE_ATTEMPT: '3' })
+  })
+
   test.each([
-    [0, 'done'],
+    [0, 'interrupted'],
     ['SIGTERM', 'interrupted'],
   ] as const)('keeps the term at a signal until the command ends with %s, which is %s', async (status, outcome) => {
     const job = jobOf(({ signal }) => pause(3_000).then(() => (signal.aborted ? lost : endWith(status))))
@@ -166,6 +176,7 @@ describe('--once-per', () => {
     ['lost its role', { ...lost, status: 0 }],
     ['could not start', new Error('not executable')],
     ['was stopped', endWith('SIGTERM')],
+    ['was stopped', endWith(0)],
   ])('leaves the period to the next start if the command %s', async (how, end) => {
     const first = jobOf(async (): Promise<CommandEnd> => {
       if (end instanceof Error) throw end

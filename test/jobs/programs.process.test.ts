@@ -56,6 +56,16 @@ test('run --cron prints the next three due times', async () => {
   expect(stderr).toMatch(/"job" is next due at (\S+\+06:00(, |\n)){3}/)
 })
 
+test.each([
+  ['--cron', '* * * * * *'],
+  ['--once-per', '1h'],
+])('a command under %s that traps SIGTERM and exits with 0 is repeated', async (...flags) => {
+  await using broker = await startDevBroker()
+  const worker = 'trap "exit 0" TERM; echo "$MANDATE_ATTEMPT"; kill $PPID; while :; do sleep 0.1; done'
+  const run = () => mandate(['run', 'job', '--brokers', broker.bootstrap.join(), ...flags, '--', 'sh', '-c', worker])
+  expect([(await run()).stdout, (await run()).stdout]).toEqual(['1\n', '2\n'])
+})
+
 test('a command that cannot be started leaves its period to the next start', async () => {
   await using broker = await startDevBroker()
   const folder = mkdtempSync(join(tmpdir(), 'mandate-once-'))

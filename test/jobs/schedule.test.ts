@@ -294,9 +294,9 @@ test('a job that throws fails its own run only, and the metric tells each outcom
   ])
 })
 
-test.each([true, false])('at a shutdown a job is repeated only if it throws: %s', async (throws) => {
+test.each([true, false])('at a shutdown a job is repeated only if it uses its signal: %s', async (throws) => {
   const { client } = start('a', eachMinute, {
-    job: ({ signal }) => sleep(clock, 5_000, throws ? signal : undefined),
+    job: (leadership) => sleep(clock, 5_000, throws ? leadership.signal : undefined),
   })
   await until('10-02T10:00:01')
   start('b', eachMinute)

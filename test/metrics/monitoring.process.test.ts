@@ -140,6 +140,10 @@ describeUnless(missingPromtool, 'promtool', () => {
     promtool(['check', 'metrics'], await (await busyRegistry()).metrics())
   })
 
+  test('fires no alert for failed attempts that are retried', () => {
+    expectFound({ 'mandate_runs_total{role="job",outcome="failed",reason="retried"}': '0x15 1 2 3 4 4' }, ['ALERTS'], false)
+  })
+
   test('finds real series for every query of the dashboard, with the labels of its legend', async () => {
     const series = Object.keys(await scrape(await busyRegistry())).map((name) => [name, '0+1x20'])
     const queries = dashboard.panels

@@ -32,7 +32,7 @@ export const advice: readonly (readonly [words: string, replacement: Replacement
   ['Raise leaseMs for a job that must block', 'Raise leaseMs if the machine stalls'],
   ["clockSetBack: 'run' (--clock-set-back run)", '--clock-set-back run'],
   ['timeZone or --time-zone', '--time-zone'],
-  ['timeZone (--time-zone)', '--time-zone'],
+  ["set onError: 'retry'", 'pass --on-error retry'],
   ['send less in one call, or raise leaseMs; also ', ''],
   [', or raise leaseMs', ifFlag('leaseMs', ', or raise --lease-ms', '')],
   // The transaction timeout of a command is its lease.

@@ -8,6 +8,7 @@ export interface JobFlags {
   /** In ms. */
   readonly oncePer?: number
   readonly interrupted?: 'run' | 'skip'
+  readonly onError?: 'retry'
   readonly maxAttempts?: number
   readonly clockSetBack?: 'wait' | 'run'
 }
@@ -18,6 +19,7 @@ export const jobFlags: FlagTable<JobFlags> = {
   missed: oneOf(['run', 'skip'], 'whether to run once to catch up on missed due times (default: run)'),
   oncePer: duration('run once per period: exit with 12 if a run began within 90% of it; such as 90s, 15m, 1h or 7d'),
   interrupted: oneOf(['run', 'skip'], 'whether an interrupted run is retried (default: run)'),
-  maxAttempts: wholeNumber('<count>', 'with --cron, how often an interrupted run may be started (default: no limit)'),
+  onError: oneOf(['retry'], 'with --cron, start a failed run again after 10 s, doubling (default: no retry)'),
+  maxAttempts: wholeNumber('<count>', 'with --cron, how often a run may be started (default: until 5 have failed)'),
   clockSetBack: oneOf(['wait', 'run'], "what to do if the broker's clock is behind the last run (default: wait)"),
 }

@@ -17,7 +17,9 @@ export interface CommandJob {
 
 /** @throws an error of usage, before any broker is asked. */
 export async function checkJobFlags(flags: JobFlags): Promise<void> {
-  const { cron, timeZone, missed, oncePer, interrupted, maxAttempts, clockSetBack } = flags
+  const { cron, timeZone, missed, oncePer, interrupted, onError, maxAttempts, clockSetBack } = flags
+  if (onError !== undefined && cron === undefined)
+    throw usageError('--on-error needs --cron; without it, let the command or its scheduler retry')
   if (maxAttempts === 0) throw usageError('--max-attempts is 0, but must be 1 or more')
   if (maxAttempts !== undefined && cron === undefined) {
     const instead = oncePer === undefined ? '' : '; with --once-per, --interrupted skip allows only one attempt'
@@ -37,7 +39,7 @@ export async function checkJobFlags(flags: JobFlags): Promise<void> {
 /** Runs the command at each due time. @throws the reason of `endRequested`. */
 export async function runOnSchedule(job: CommandJob, role: string, cron: string, flags: JobFlags): Promise<never> {
   const { client, endRequested } = job
-  const { timeZone, missed, interrupted, maxAttempts, clockSetBack } = flags
+  const { timeZone, missed, interrupted, onError, maxAttempts, clockSetBack } = flags
   const next = previewOf(await parseCron(cron, timeZone), systemRuntime.wallNow(), timeZone)
   printMessage(`${JSON.stringify(role)} is next due at ${next.join(', ')}`)
   const stop = new AbortController()
@@ -53,6 +55,8 @@ export async function runOnSchedule(job: CommandJob, role: string, cron: string,
       if (ending !== undefined)
         termOf(leadership).abandonInDoubt('its lease could not be renewed in time', ending.error)
       if (status !== exitCodes.ok) throw new Error(`The command ended with ${status}; see its output for the cause`)
+      // A command that traps the signal may exit with 0 before its work is done.
+      endRequested.throwIfAborted()
     } finally {
       isRunning = false
       stopIfAsked()
@@ -60,9 +64,8 @@ export async function runOnSchedule(job: CommandJob, role: string, cron: string,
   }
   endRequested.throwIfAborted()
   const unlink = whenAborted(endRequested, stopIfAsked)
-  await client
-    .schedule(role, cron, work, { timeZone, missed, interrupted, maxAttempts, clockSetBack, signal: stop.signal })
-    .finally(unlink)
+  const options = { timeZone, missed, interrupted, onError, maxAttempts, clockSetBack, signal: stop.signal }
+  await client.schedule(role, cron, work, options).finally(unlink)
   throw endRequested.reason
 }
 
@@ -98,7 +101,8 @@ export async function runUnlessDone(
       cutOff.abort(error)
       throw error
     }
-    if (end.status !== exitCodes.ok) throw failure
+    // A command that traps the signal may exit with 0 before its work is done.
+    if (end.status !== exitCodes.ok || signal.aborted) throw failure
   }
   try {
     await withSignal(job.client.runOncePer(leadership, periodMs, work, { ...options, signal }), late.signal)

@@ -44,11 +44,17 @@ export interface NoteRow extends NoteAuthor {
 export interface DueRow extends NoteAuthor {
   /** Milliseconds since 1970 by the broker's clock, as all times of a run. */
   readonly dueAt: number
+  /**
+   * In a run, when its next attempt may begin. The next due time has it too while its author waits for that attempt.
+   * Old records lack this field.
+   */
+  readonly retryAt?: number | undefined
 }
 
 /**
- * The state of a recorded run of a job. It is `failed` if the work threw or used up `maxAttempts`, `interrupted` if the
- * run was cut off (for example by a crash), and `skipped` if the job did not run for its due time.
+ * The state of a recorded run of a job. It is `failed` if the work threw or used up its attempts, `interrupted` if the
+ * run was cut off (for example by a crash, a shutdown or an outage of Kafka), and `skipped` if the job did not run for
+ * its due time.
  */
 export type RunOutcome = 'running' | 'done' | 'failed' | 'interrupted' | 'skipped'
 
@@ -68,6 +74,10 @@ export interface RunRow extends DueRow {
   readonly endedAt?: number | undefined
   readonly lastDueAt?: number | undefined
   readonly reason?: MissReason | undefined
+  /** How many attempts at this due time have failed and were to be retried. Absent for none, and in old records. */
+  readonly failures?: number | undefined
+  /** How many attempts at this due time an error of Kafka has ended. Absent for none, and in old records. */
+  readonly stalls?: number | undefined
 }
 
 const maxNoteBytes = 65_536
@@ -75,7 +85,7 @@ const maxNoteBytes = 65_536
 const maxNumber = 8_640_000_000_000_000n
 const outcomes: readonly RunOutcome[] = ['running', 'done', 'failed', 'interrupted', 'skipped']
 const reasons: readonly MissReason[] = ['no-leader', 'overlap', 'late']
-const runTags = ['began_at', 'ended_at', 'last_due_at', 'reason'] as const
+const runTags = ['began_at', 'ended_at', 'last_due_at', 'reason', 'retry_at', 'failures', 'stalls'] as const
 
 /** @throws `CONFIG` for a text that does not fit. */
 export function encodeNoteRow(row: NoteRow): Uint8Array {
@@ -103,24 +113,25 @@ export function decodeNoteRow(bytes: Uint8Array): NoteRow {
 }
 
 export function encodeDueRow(row: DueRow): Uint8Array {
-  return encodeRow(row, [numberField(row.dueAt)], [])
+  return encodeRow(row, [numberField(row.dueAt)], [optionalNumberField(row.retryAt)])
 }
 
 export function decodeDueRow(bytes: Uint8Array): DueRow {
   const reader = byteReader('due', bytes)
   const row = { ...readAuthor(reader), dueAt: readNumber(reader, 'due_at') }
-  readTaggedFields(reader, [])
+  const fields = readTaggedFields(reader, ['retry_at'])
   expectEnd(reader)
-  return row
+  return { ...row, retryAt: contentOf(fields, 'retry_at', readNumber) }
 }
 
 export function encodeRunRow(row: RunRow): Uint8Array {
   const outcome = int16Field(outcomes.indexOf(row.outcome))
-  const times = [row.beganAt, row.endedAt, row.lastDueAt].map((at) => (at === undefined ? at : numberField(at)))
+  const times = [row.beganAt, row.endedAt, row.lastDueAt].map(optionalNumberField)
+  const repeats = [row.retryAt, row.failures, row.stalls].map(optionalNumberField)
   return encodeRow(
     row,
     [numberField(row.dueAt), numberField(row.number), int32Field(row.attempt), outcome],
-    [...times, row.reason && int16Field(reasons.indexOf(row.reason))],
+    [...times, row.reason && int16Field(reasons.indexOf(row.reason)), ...repeats],
   )
 }
 
@@ -143,6 +154,9 @@ export function decodeRunRow(bytes: Uint8Array): RunRow {
     endedAt: contentOf(fields, 'ended_at', readNumber),
     lastDueAt: contentOf(fields, 'last_due_at', readNumber),
     reason: reasons[contentOf(fields, 'reason', readInt16) ?? -1],
+    retryAt: contentOf(fields, 'retry_at', readNumber),
+    failures: contentOf(fields, 'failures', readNumber),
+    stalls: contentOf(fields, 'stalls', readNumber),
   }
 }
 
@@ -166,6 +180,10 @@ function readAuthor(reader: ByteReader): NoteAuthor {
 
 function numberField(value: number): Uint8Array {
   return offsetField('time', BigInt(value))
+}
+
+function optionalNumberField(value: number | undefined): Uint8Array | undefined {
+  return value === undefined ? undefined : numberField(value)
 }
 
 function readNumber(reader: ByteReader, field: string): number {

@@ -19,8 +19,8 @@ export function withProgressTimeout<A extends unknown[], T>(
   if (typeof timeoutMs !== 'number') return work
   return (leadership, ...more) =>
     new Promise((resolve, reject) => {
-      const { role, signal } = leadership
       const term = termOf(leadership)
+      const { role, signal } = term
       term.progressClock ??= new ProgressClock(runtime, timeoutMs)
       const clock = term.progressClock
       const stop = (): void => {

@@ -5,7 +5,7 @@ import { plainOwner, type ReadOwner } from '../../consumer/owner.js'
 import { notesTopicForPositions } from '../../consumer/positions.js'
 import type { Term } from './term.js'
 
-export type TermReader = ReadOwner & Required<Pick<ReadOwner, 'writer'>>
+export type TermReader = ReadOwner & Required<Pick<ReadOwner, 'writer' | 'threw'>>
 
 export function termReader(term: Term): TermReader {
   const { services, role } = term
@@ -15,6 +15,9 @@ export function termReader(term: Term): TermReader {
     ...plainOwner(services, { role }, term.signal, term.stalls),
     watchLoop: () => term.progressClock?.watchLoop(),
     progressTimeoutMs: () => term.progressClock?.timeoutMs,
+    threw() {
+      term.isSignalKnown ||= term.signal.aborted
+    },
     async sendsSettled() {
       // Inside `transact` a loop would wait for the transaction that waits for it.
       term.producer.throwIfClosed('read')

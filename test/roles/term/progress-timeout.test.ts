@@ -191,7 +191,7 @@ describe('the clock', () => {
   })
 
   test.each([0, -1, Number.NaN, '5000'])('refuses a timeout of %s', async (progressTimeoutMs) => {
-    const options = { progressTimeoutMs } as LeadOptions
+    const options = { progressTimeoutMs } as Omit<LeadOptions, 'onError'>
     const refusal = { code: 'CONFIG', message: expect.stringContaining('progressTimeoutMs') }
     expect(await failure(newClient().lead('r', never, options))).toMatchObject(refusal)
     expect(await failure(newClient().schedule('r', '@daily', never, options))).toMatchObject(refusal)

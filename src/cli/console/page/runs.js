@@ -55,10 +55,16 @@ async function poll(role, signal) {
 /** @param {{ readonly runs: readonly Run[], readonly problem?: string }} body */
 function render({ runs, problem }) {
   const next = runs.find(({ outcome }) => outcome === 'due')
-  const due = next === undefined ? 'No leader has a schedule for this role now.' : `Next due: ${clock(next.dueAt)}.`
   byId('runs').hidden = runs.length === 0 && problem === undefined
-  setText(byId('runs-note'), problem === undefined ? due : `The runs could not be read: ${problem}.`)
+  setText(byId('runs-note'), problem === undefined ? nextText(next) : `The runs could not be read: ${problem}.`)
   byId('runs-rows').replaceChildren(...runs.filter((run) => run !== next).map(runRow))
+}
+
+/** @param {Run | undefined} next */
+function nextText(next) {
+  if (next === undefined) return 'No leader has a schedule for this role now.'
+  if (next.attempt === 1) return `Next due: ${clock(next.dueAt)}.`
+  return `Next, after a pause: attempt ${next.attempt} of the run that was due at ${clock(next.dueAt)}.`
 }
 
 /** @param {Run} run */

@@ -1,0 +1,64 @@
+/** Calls a job once, and judges how that attempt ended. */
+import { type CoordinationError, type ErrorCode, isCoordinationError } from '../base/errors.js'
+import { waitAtMost } from '../base/runtime.js'
+import { errorsIn, fieldOf } from '../base/thrown.js'
+import type { Term } from '../roles/term/term.js'
+import type { Ending } from './repeats.js'
+
+export interface Attempt {
+  readonly ending: Ending
+  /** What ended the attempt, unless it is done. */
+  readonly error?: unknown
+}
+
+/** An error with one of these codes may pass, unless its field `retriable` denies that. */
+const passingCodes: ReadonlySet<ErrorCode> = new Set([
+  'TRANSPORT',
+  'TRANSACTION_ABORTED',
+  'COMMIT_UNKNOWN',
+  'REGISTRY',
+  'NOT_OWNER',
+  'WEDGED',
+  'TERM_ENDED',
+  'LEASE_EXPIRED',
+  'FENCED',
+])
+
+/** Never rejects. `stop` is a signal that the job's caller holds, so the job may watch it. */
+export async function attempt(term: Term, job: () => Promise<void>, stop?: AbortSignal): Promise<Attempt> {
+  const { signal } = term
+  try {
+    await job()
+    // A job that knows of a signal may have returned because of it.
+    if (term.isSignalKnown) signal.throwIfAborted()
+    stop?.throwIfAborted()
+    // A send that the job has not awaited may still leave a gap.
+    await waitAtMost(term.services.runtime, term.leaseMs, term.producer.sendsSettled())
+    if (term.gap !== undefined) throw term.gap
+    term.throwIfEnded()
+    return { ending: 'done' }
+  } catch (error) {
+    const { gap, hang } = term
+    if (hang !== undefined) return { ending: 'hung', error }
+    if (stop?.aborted === true) return { ending: 'cut-off', error }
+    if (!signal.aborted) return { ending: mayPass(error) ? 'stalled' : 'failed', error }
+    if (gap !== undefined && signal.reason === gap)
+      return { ending: mayPass(gap.cause) ? 'stalled' : 'failed', error }
+    return { ending: signal.reason === term.ended && isInDoubt(term.ended, error) ? 'stalled' : 'cut-off', error }
+  }
+}
+
+/** A write that Kafka does not confirm ends the term, and a stalled topic does that to each attempt. */
+function isInDoubt(ended: CoordinationError | undefined, thrown: unknown): boolean {
+  const isUnknown = (error: unknown): boolean => isCoordinationError(error, 'COMMIT_UNKNOWN')
+  return ended?.code === 'TERM_ENDED' || [...errorsIn(thrown)].some(isUnknown)
+}
+
+/**
+ * Whether the error is the library's, or wraps some, and a later attempt may succeed. They all count, because a `read`
+ * loop reports a refused record as the cause of `TRANSACTION_ABORTED`.
+ */
+function mayPass(thrown: unknown): boolean {
+  const own = [...errorsIn(thrown)].filter((error): error is CoordinationError => isCoordinationError(error))
+  return own.length > 0 && own.every((error) => passingCodes.has(error.code) && fieldOf(error, 'retriable') !== false)
+}

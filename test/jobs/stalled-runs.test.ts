@@ -1,0 +1,192 @@
+/** An outage of Kafka does not cost a run, and one stalled topic does not repeat a run for ever. */
+import { describe, expect, test } from 'vitest'
+import { coordinationError } from '../../src/base/errors.js'
+import type { Leadership, ScheduleOptions } from '../../src/index.js'
+import { code } from '../../src/testing/memory/codes.js'
+import type { Fault } from '../../src/testing/memory/fault-rules.js'
+import { clock, cluster, newClient, pause, record, until, values } from '../support/memory.js'
+import { killProcess } from '../support/memory-processes.js'
+import { advanceTo, attempts, type Job, replica, starts, useNight, warnings } from './nightly.js'
+
+useNight()
+
+const aborted = coordinationError('TRANSACTION_ABORTED', 'aborted', { role: 'billing' })
+const refused = coordinationError('REFUSED', 'refused', { topic: 'orders', partition: 0, kafkaCode: 3 })
+const throws = (error: unknown) => () => Promise.reject(error)
+const fiveStalls = ['interrupted 1', 'interrupted 2', 'interrupted 3', 'interrupted 4', 'failed 5']
+const sendOne = async (leadership: Leadership): Promise<void> => void (await leadership.send(record('bill')))
+const notEnoughReplicas: Fault = { do: 'answer', errorCode: code.notEnoughReplicas }
+
+function stallOrders(fault: Fault) {
+  return cluster.rule(
+    {
+      api: 'Produce',
+      when: ({ request }) => request.api === 'Produce' && request.topics.some(({ topic }) => topic === 'orders'),
+      times: Number.POSITIVE_INFINITY,
+    },
+    fault,
+  )
+}
+
+describe.each(['cut', 'silence'] as const)('an outage (%s)', (how) => {
+  test.each([
+    [25, 2],
+    [25, 9],
+    [40, 6],
+    [60, 13],
+  ])('of %i s that begins %i s into a run does not cost it', async (seconds, from) => {
+    const job: Job = async (leadership) => {
+      for (let customer = 0; customer < 40; customer++) {
+        await leadership.send(record(`${customer}`))
+        await pause(1_000)
+      }
+    }
+    const links = ['a', 'b'].map((id) => replica(id, job).link)
+    await advanceTo(from + 0.5)
+    for (const link of links) link[how]()
+    await clock.advance(seconds * 1_000)
+    for (const link of links) link.heal()
+    await advanceTo(200)
+    expect(new Set(values()).size).toBe(40)
+    expect((await attempts()).join()).toMatch(/^(done 1|interrupted 1,done 2)$/)
+  })
+})
+
+test.each<[string, unknown, string]>([
+  ['an aborted transaction', aborted, 'interrupted'],
+  ['an unknown commit', coordinationError('COMMIT_UNKNOWN', 'unknown', { role: 'other' }), 'interrupted'],
+  ['a retriable transport error', coordinationError('TRANSPORT', 'down', { retriable: true }), 'interrupted'],
+  ['a cause', new Error('billing', { cause: new Error('customer 7', { cause: aborted }) }), 'interrupted'],
+  ['an AggregateError', new AggregateError([aborted, aborted]), 'interrupted'],
+  ['a lasting transport error', coordinationError('TRANSPORT', 'odd', { retriable: false }), 'failed'],
+  ['a refusal', refused, 'failed'],
+  ['a refusal as a cause', coordinationError('TRANSACTION_ABORTED', 'x', { role: '' }, { cause: refused }), 'failed'],
+  ['a foreign error', Object.assign(new Error('down'), { code: 'TRANSPORT', retriable: true }), 'failed'],
+  ['undefined', undefined, 'failed'],
+])('a run that ends by %s', async (_, error, outcome) => {
+  replica('a', throws(error))
+  await advanceTo(5)
+  expect(await attempts()).toEqual(outcome === 'failed' ? ['failed 1'] : ['interrupted 1', 'due 2'])
+})
+
+test.each<[ScheduleOptions, number[], string[]]>([
+  [{}, [0, 10, 30, 70, 150], fiveStalls],
+  [{ maxAttempts: 2 }, [0, 10], ['interrupted 1', 'failed 2']],
+  [{ maxAttempts: 6 }, [0, 10, 30, 70, 150, 310], [...fiveStalls.slice(0, 4), 'interrupted 5', 'failed 6']],
+  [{ interrupted: 'skip' }, [0], ['interrupted 1']],
+  [{ interrupted: 'skip', onError: 'retry' }, [0], ['interrupted 1']],
+])('with %j, stalled attempts begin at %j s', async (options, wanted, listed) => {
+  replica('a', throws(aborted), options)
+  await advanceTo(700)
+  expect([starts, await attempts()]).toEqual([wanted, listed])
+  expect(warnings.at(-1)).toContain('It is not retried')
+})
+
+describe.each([1, 2])('on %i replicas', (count) => {
+  const catchesAll: Job = (leadership) => sendOne(leadership).catch(() => undefined)
+
+  test.each<[string, Fault, Job]>([
+    ['lacks replicas', notEnoughReplicas, sendOne],
+    ['is silent', { do: 'drop' }, sendOne],
+    ['is silent, and whose errors the job catches,', { do: 'drop' }, catchesAll],
+  ])('a topic that %s ends a run after five attempts', async (_, fault, job) => {
+    stallOrders(fault)
+    for (const id of ['a', 'b'].slice(0, count)) replica(id, job)
+    await advanceTo(600)
+    expect(await attempts()).toEqual(fiveStalls)
+  })
+
+  test('commits without a response end a run, also if the leaders take turns', async () => {
+    const job: Job = async (leadership) => {
+      const rule = cluster.rule({ api: 'EndTxn', times: Number.POSITIVE_INFINITY }, { do: 'dropAnswer' })
+      await sendOne(leadership).finally(() => rule.remove())
+    }
+    for (const id of ['a', 'b'].slice(0, count)) replica(id, job)
+    await advanceTo(600)
+    // A leader counts such an attempt only when it leads again.
+    expect(await attempts()).toEqual(count === 1 ? fiveStalls : [...fiveStalls.slice(0, 4), 'interrupted 5', 'failed 6'])
+  })
+})
+
+test('deploys and crashes keep the pause and the count, and do not add to it', async () => {
+  const job: Job = ({ signal }, { attempt }) =>
+    attempt === 2 || attempt === 3
+      ? new Promise((_, reject) => signal.addEventListener('abort', reject))
+      : Promise.reject(aborted)
+  const a = replica('a', job)
+  await advanceTo(3)
+  await clock.settle(a.client.close())
+  const b = replica('b', job)
+  await advanceTo(15)
+  await clock.settle(b.client.close())
+  const c = replica('c', job)
+  await until(() => starts.length === 3)
+  killProcess(c)
+  replica('d', job)
+  await advanceTo(600)
+  expect(await attempts()).toEqual([...[1, 2, 3, 4, 5, 6].map((attempt) => `interrupted ${attempt}`), 'failed 7'])
+  const [, second, , fourth = 0, ...later] = starts
+  expect([second, ...later.map((at) => at - fourth)]).toEqual([10, 20, 60, 140])
+})
+
+describe('a failed write that a checkpoint would pass', () => {
+  const fire = (leadership: Leadership, topic: string) =>
+    [topic, 'orders'].map((to) => leadership.send({ topic: to, messages: [{ value: 'x' }] }, { note: to }))
+  const ways: Record<string, (sends: Promise<unknown>[]) => Promise<unknown>> = {
+    throws: (sends) => Promise.all(sends.reverse()),
+    returns: (sends) => Promise.allSettled(sends),
+    'returns before the failure': async (sends) => void Promise.allSettled(sends),
+  }
+
+  test.each(Object.entries(ways))('interrupts a run that %s, if the error may pass', async (_, end) => {
+    const stall = cluster.rule(
+      {
+        when: ({ request }) => request.api === 'Metadata' && request.topics?.includes('orders') === true,
+        times: Number.POSITIVE_INFINITY,
+      },
+      { do: 'cut' },
+    )
+    replica('a', async (leadership) => void (await end(fire(leadership, 'orders'))))
+    await until(() => warnings.some((text) => text.includes('was interrupted')), 60_000)
+    expect(warnings).toContainEqual(expect.stringContaining('would skip its records'))
+    stall.remove()
+    await advanceTo(100)
+    expect([await attempts(), values()]).toEqual([
+      ['interrupted 1', 'done 2'],
+      ['x', 'x'],
+    ])
+  })
+
+  test.each(Object.entries(ways))('fails a run that %s, if it is refused', async (_, end) => {
+    replica('a', async (leadership) => void (await end(fire(leadership, 'misspelt'))))
+    await advanceTo(100)
+    expect(await attempts()).toEqual(['failed 1'])
+  })
+
+  test("is retried in the next term with onError: 'retry'", async () => {
+    const job: Job = async (leadership, { attempt }) =>
+      void (await Promise.allSettled(fire(leadership, attempt === 1 ? 'misspelt' : 'orders')))
+    replica('a', job, { onError: 'retry' })
+    await advanceTo(100)
+    expect(await attempts()).toEqual(['failed 1', 'done 2'])
+  })
+})
+
+test('a progress timeout fails a run that waits for a stalled topic', async () => {
+  stallOrders(notEnoughReplicas)
+  replica('a', sendOne, { progressTimeoutMs: 2_000, onError: 'retry' })
+  await advanceTo(200)
+  expect(await attempts()).toEqual(['failed 1'])
+})
+
+test.each<Fault>([notEnoughReplicas, { do: 'drop' }])('runOncePer pauses, and gives up, after %j', async (fault) => {
+  stallOrders(fault)
+  const client = newClient()
+  const times: number[] = []
+  const job = (leadership: Leadership) => sendOne(leadership).finally(() => times.push(clock.wallNow()))
+  const once = (leadership: Leadership) => client.runOncePer(leadership, 86_400_000, job)
+  const leading = client.lead('billing', once, { onError: 'retry' })
+  await advanceTo(600)
+  expect([await clock.settle(leading), await attempts()]).toEqual([false, fiveStalls])
+  expect((times[4] ?? 0) - (times[3] ?? 0)).toBeGreaterThan(80_000)
+})

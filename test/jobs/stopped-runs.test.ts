@@ -1,0 +1,117 @@
+/** A run that may have stopped at its signal is interrupted, and a run that cannot have is done. */
+import { describe, expect, test } from 'vitest'
+import type { Leadership, ScheduleOptions } from '../../src/index.js'
+import { clock, failure, newClient, pause, record } from '../support/memory.js'
+import { advanceTo, attempts, replica, useNight, warnings } from './nightly.js'
+
+useNight()
+
+type Billing = (leadership: Leadership, bill: (customer: number) => Promise<void>) => Promise<void>
+
+const billUntil = async (bill: Parameters<Billing>[1], stops = () => false): Promise<void> => {
+  for (let customer = 0; customer < 100 && !stops(); customer++) await bill(customer)
+}
+const stopsEarly: Billing = (leadership, bill) => billUntil(bill, () => leadership.signal.aborted)
+
+const stopping: Record<string, Billing> = {
+  'looks at its signal': stopsEarly,
+  'destructures its signal': ({ signal }, bill) => billUntil(bill, () => signal.aborted),
+  'hands its signal on': (leadership, bill) => {
+    const signal = AbortSignal.any([leadership.signal])
+    return billUntil(bill, () => signal.aborted)
+  },
+  'catches each error': async ({ signal }, bill) => {
+    const billOne = async (customer: number) => (signal.aborted ? Promise.reject(signal.reason) : await bill(customer))
+    await billUntil((customer) => billOne(customer).catch(() => undefined))
+  },
+  'catches the error of a table': (leadership, bill) =>
+    billUntil((customer) => leadership.table('orders').then(() => bill(customer))).catch(() => undefined),
+  'catches the error of a read loop': async (leadership, bill) => {
+    await leadership.send(Array.from({ length: 100 }, () => record('order')))
+    let customer = 0
+    try {
+      for await (const _ of leadership.read('orders', { from: 'earliest', maxMessages: 1 })) {
+        await bill(customer)
+        if (++customer === 100) return
+      }
+    } catch {
+      // The job only logs it.
+    }
+  },
+}
+
+const ignoring: Record<string, Billing> = {
+  'never asks for its signal': (_, bill) => billUntil(bill),
+  'only writes and reads': async (leadership, bill) => {
+    await leadership.table('orders')
+    for await (const _ of leadership.read('orders', { until: 'end' }));
+    await billUntil((customer) => bill(customer).then(() => void leadership.progress()))
+    await leadership.send(record('billed'))
+  },
+}
+
+function ledger() {
+  const billed: number[] = []
+  return { billed, bill: (customer: number) => pause(100).then(() => void billed.push(customer)) }
+}
+
+/** The leader is replaced 4 s into a run of 10 s. */
+async function deploy(billing: Billing, options: ScheduleOptions = {}) {
+  const { billed, bill } = ledger()
+  const first = replica('a', (leadership) => billing(leadership, bill), options)
+  await advanceTo(1)
+  replica('b', (leadership) => billing(leadership, bill), options)
+  await advanceTo(4.05)
+  await clock.settle(first.client.close())
+  await advanceTo(60)
+  return { customers: new Set(billed).size, calls: billed.length, attempts: await attempts() }
+}
+
+describe.each<ScheduleOptions>([{}, { progressTimeoutMs: 20_000 }])('at a deploy with %j', (options) => {
+  test.each(Object.entries(stopping))('a job that %s is repeated', async (_, billing) => {
+    expect(await deploy(billing, options)).toMatchObject({ customers: 100, attempts: ['interrupted 1', 'done 2'] })
+    expect(warnings).toEqual([])
+  })
+
+  test.each(Object.entries(ignoring))('a job that %s is done', async (_, billing) => {
+    expect(await deploy(billing, options)).toEqual({ customers: 100, calls: 100, attempts: ['done 1'] })
+  })
+})
+
+test("with interrupted: 'skip', a job that stops is listed as interrupted, and is not repeated", async () => {
+  expect(await deploy(stopsEarly, { interrupted: 'skip' })).toMatchObject({ calls: 41, attempts: ['interrupted 1'] })
+})
+
+describe('runOncePer', () => {
+  const day = 86_400_000
+
+  test.each([
+    ['looks at its signal', stopsEarly, ['interrupted 1', 'done 2']],
+    ['never asks for its signal', (_, bill) => billUntil(bill), ['done 1']],
+  ] satisfies [string, Billing, string[]][])(
+    'in a lead that is stopped, with a job that %s',
+    async (_, job, wanted) => {
+      const { billed, bill } = ledger()
+      const [client, stop] = [newClient(), new AbortController()]
+      const once = (leadership: Leadership) => client.runOncePer(leadership, day, () => job(leadership, bill))
+      const leading = client.lead('billing', once, { signal: stop.signal, progressTimeoutMs: 60_000 })
+      await clock.advance(4_000)
+      stop.abort()
+      await clock.settle(leading)
+      await clock.settle(client.lead('billing', once))
+      expect([new Set(billed).size, await attempts()]).toEqual([100, wanted])
+    },
+  )
+
+  test('rejects with the reason of its own signal, and lists the run as interrupted at once', async () => {
+    const { billed, bill } = ledger()
+    const [client, stop] = [newClient(), new AbortController()]
+    const leadership = await clock.settle(client.acquire('billing'))
+    const job = () => billUntil(bill, () => stop.signal.aborted)
+    void pause(4_000).then(() => stop.abort('deploy'))
+    expect(await failure(client.runOncePer(leadership, day, job, { signal: stop.signal }))).toBe('deploy')
+    expect(await attempts()).toEqual(['interrupted 1'])
+    expect(await clock.settle(client.runOncePer(leadership, day, () => billUntil(bill)))).toBe(true)
+    expect(new Set(billed).size).toBe(100)
+  })
+})
