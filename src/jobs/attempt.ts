@@ -42,8 +42,7 @@ export async function attempt(term: Term, job: () => Promise<void>, stop?: Abort
     if (hang !== undefined) return { ending: 'hung', error }
     if (stop?.aborted === true) return { ending: 'cut-off', error }
     if (!signal.aborted) return { ending: mayPass(error) ? 'stalled' : 'failed', error }
-    if (gap !== undefined && signal.reason === gap)
-      return { ending: mayPass(gap.cause) ? 'stalled' : 'failed', error }
+    if (gap !== undefined && signal.reason === gap) return { ending: mayPass(gap.cause) ? 'stalled' : 'failed', error }
     return { ending: signal.reason === term.ended && isInDoubt(term.ended, error) ? 'stalled' : 'cut-off', error }
   }
 }

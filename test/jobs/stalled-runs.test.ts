@@ -104,7 +104,9 @@ describe.each([1, 2])('on %i replicas', (count) => {
     for (const id of ['a', 'b'].slice(0, count)) replica(id, job)
     await advanceTo(600)
     // A leader counts such an attempt only when it leads again.
-    expect(await attempts()).toEqual(count === 1 ? fiveStalls : [...fiveStalls.slice(0, 4), 'interrupted 5', 'failed 6'])
+    expect(await attempts()).toEqual(
+      count === 1 ? fiveStalls : [...fiveStalls.slice(0, 4), 'interrupted 5', 'failed 6'],
+    )
   })
 })
 

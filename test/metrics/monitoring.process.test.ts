@@ -141,7 +141,11 @@ describeUnless(missingPromtool, 'promtool', () => {
   })
 
   test('fires no alert for failed attempts that are retried', () => {
-    expectFound({ 'mandate_runs_total{role="job",outcome="failed",reason="retried"}': '0x15 1 2 3 4 4' }, ['ALERTS'], false)
+    expectFound(
+      { 'mandate_runs_total{role="job",outcome="failed",reason="retried"}': '0x15 1 2 3 4 4' },
+      ['ALERTS'],
+      false,
+    )
   })
 
   test('finds real series for every query of the dashboard, with the labels of its legend', async () => {

@@ -8,6 +8,7 @@ import type { Counts } from './counts.js'
 import { scheduleExits } from './exits.js'
 import { scheduleFaults } from './faults.js'
 import { runHangStory } from './hangs/story.js'
+import { runNightStory } from './jobs/night.js'
 import { runJobStory } from './jobs/story.js'
 import { coordinationTopic, groupId } from './names.js'
 import { falseSightings } from './newcomer-checkers.js'
@@ -25,12 +26,16 @@ export interface Verdict {
 const restMs = 30_000
 
 /**
- * Each even seed goes on with a story of jobs. The odd seeds alternate with a story of exits, and with two stories of hangs. These have a
+ * Each even seed goes on with a story of jobs, and every other one of them with the story of a night.
+ * The odd seeds alternate with a story of exits, and with two stories of hangs. These have a
  * cluster and random numbers of their own, so they shift nothing in the first.
  */
 export async function runSeed(seed: number): Promise<Verdict> {
   const first = await runLeadStory(new World(seed))
-  if (seed % 2 === 0) return joined(first, 'jobs', await runJobStory(seed))
+  if (seed % 2 === 0) {
+    const second = joined(first, 'jobs', await runJobStory(seed))
+    return seed % 4 === 0 ? second : joined(second, 'night', await runNightStory(seed))
+  }
   if (seed % 4 === 1) {
     return joined(first, 'exits', await runLeadStory(new World(seed ^ 0x2545f491, { setting: { hasExits: true } })))
   }

@@ -2,7 +2,18 @@
 import { type CommittedWrite, committedWrites } from '../checkers.js'
 import type { JobCall } from './history.js'
 import { lastRows, type NotesLog, notesLogOf } from './notes-log.js'
-import { cronMs, inputPartitions, notedKey, type Plan, periodMs, readerGroup, role, type Stage } from './plan.js'
+import {
+  clockSpreadMs,
+  cronMs,
+  firstPauseMs,
+  inputPartitions,
+  notedKey,
+  type Plan,
+  periodMs,
+  readerGroup,
+  role,
+  type Stage,
+} from './plan.js'
 
 /** A lone `tryAcquire` ends within so many leases. */
 const leasesToAcquire = 3
@@ -66,7 +77,10 @@ function omittedDueTimes({ world, history, plan }: Stage, log: NotesLog): string
   return found
 }
 
-/** No run begins for a due time, or in a period, whose run has finished. With `interrupted: 'skip'`, none begins twice. */
+/**
+ * No run begins for a due time, or in a period, whose run has finished. With `interrupted: 'skip'`, none begins twice.
+ * A repeat needs a new term, or the pause after an error of Kafka.
+ */
 export function repeatedRuns(
   calls: readonly JobCall[],
   plan: Pick<Plan, 'kind' | 'interrupted'>,
@@ -81,7 +95,8 @@ export function repeatedRuns(
       return [`${call.life} ran the job of ${call.dueAt}, though the run of ${finished.dueAt} was ${finished.outcome}`]
     }
     const begun = calls.slice(0, calls.indexOf(call)).find(covers)
-    const mayRepeat = plan.interrupted === 'run' && call.attempt > (begun?.attempt ?? 0) && call.term !== begun?.term
+    const isLater = call.term !== begun?.term || call.at - begun.at >= firstPauseMs - clockSpreadMs
+    const mayRepeat = plan.interrupted === 'run' && call.attempt > (begun?.attempt ?? 0) && isLater
     return begun === undefined || mayRepeat ? [] : [`${call.life} ran the job of ${call.dueAt} after ${begun.life}`]
   })
 }

@@ -19,6 +19,11 @@ export const periodMs = 5_000
 export const cron = '*/3 * * * * *'
 export const cronMs = 3_000
 
+/** After the first attempt of a run that an error has ended. */
+export const firstPauseMs = 10_000
+/** A run's due time is by a broker's clock, so clocks that differ more would pause the job. */
+export const clockSpreadMs = 2_000
+
 export interface Plan {
   /** With `cron`, short-lived callers run the job through `runOncePer`. With `schedule`, standing members run it. */
   readonly kind: 'cron' | 'schedule'

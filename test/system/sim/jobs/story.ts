@@ -15,15 +15,13 @@ import { audit } from './audit.js'
 import { keepSchedule, visit } from './callers.js'
 import { jobViolationsOf } from './checkers.js'
 import { JobHistory } from './history.js'
-import { cron, cronMs, inputPartitions, inputTopic, planOf, role, type Stage } from './plan.js'
+import { clockSpreadMs, cron, cronMs, inputPartitions, inputTopic, planOf, role, type Stage } from './plan.js'
 
 const faultMs = 15_000
 /** Whatever the story waits for after the faults comes within this time. */
 const restMs = 30_000
 /** After this time without a process, the role is free and the job is due, also by clocks that differ by 20 s. */
 const vacancyMs = 30_000
-/** A run's due time is by a broker's clock, so clocks that differ more would pause the job. */
-const clockSpreadsMs = [0, 2_000]
 const writingApis: ReadonlySet<ApiName> = new Set([
   'InitProducerId',
   'AddPartitionsToTxn',
@@ -40,7 +38,7 @@ export async function runJobStory(seed: number): Promise<Verdict> {
   let begin = (life: MemberLife): void => beginInFaults(stage, life)
   const world: World = new World(seed ^ 0x3c6ef372, {
     setting: { roles: [role], faultMs },
-    clockSpreadsMs,
+    clockSpreadsMs: [0, clockSpreadMs],
     begin: (life) => begin(life),
   })
   const stage: Stage = { world, plan, history: new JobHistory(), isCalm: false }
