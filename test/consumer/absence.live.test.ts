@@ -69,7 +69,7 @@ for (const kind of tieredKinds(100_000)) {
       expect(cluster().nodes[0]?.log()).not.toMatch(/ClosedByInterruptException|InterruptedException/)
     })
 
-    test('has a key in each table that is rewritten every 20 ms, with each Fetch 300 ms late', async () => {
+    test('gets a right table or none if a key is rewritten every 20 ms, and each Fetch is 300 ms late', async () => {
       const eager = { 'cleanup.policy': 'compact', 'segment.ms': '50', 'min.cleanable.dirty.ratio': '0' }
       const producer = await producerFor(cluster(), 'hot', 1, eager)
       let [version, isDone] = [0, false]
@@ -105,7 +105,9 @@ for (const kind of tieredKinds(100_000)) {
       }
       tell(`${calls} tables in ${Math.round(performance.now() - startedAt)} ms, ${refused} refused`)
       expect(wrong).toBe(0)
-      expect(refused).toBeLessThan(calls)
+      // The cleaner may outrun every call above, but not one after the last write.
+      const last = await client.table('hot')
+      expect([String(last.get('cold')), String(last.get('hot'))]).toEqual(['0', `${version}`])
     })
 
     testWhere(isLongForm, 'ends behind the last batch of a log whose tail is gone', async () => {
