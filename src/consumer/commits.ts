@@ -7,6 +7,7 @@ import type { PositionRow } from '../format/position.js'
 import type { TopicPartition } from '../kafka/requests/at-leader.js'
 import type { GroupOffsets } from '../kafka/requests/transaction.js'
 import type { SendOptions } from '../producer/call.js'
+import type { Checkpoints, Write } from '../producer/checkpoints.js'
 import { type GuardedOffsets, prepareOffsets } from '../producer/records.js'
 import { TrackedOffsets } from '../producer/tracked-offsets.js'
 import type { Services } from '../services/services.js'
@@ -27,9 +28,13 @@ export class Commits {
   #batchesWithoutOffsets = 0
 
   /** `onProgress` is called when delivered messages have been committed. */
-  constructor(services: Services, onProgress: () => void = () => undefined) {
+  constructor(services: Services, checkpoints: Checkpoints, onProgress: () => void = () => undefined) {
     this.#services = services
     this.#onProgress = onProgress
+    // Nothing tells which batch the write was for. It may have failed before its offsets were given.
+    checkpoints.onFailure = (error) => {
+      for (const cursor of this.#cursors.values()) cursor.trackFailedWrite(error)
+    }
   }
 
   get hasUncommitted(): boolean {
@@ -61,10 +66,11 @@ export class Commits {
 
   /**
    * Runs a call that commits or fails as a whole. It must pass the options of each of its sends through `track`. No
-   * loop gives a further batch until the call has settled.
+   * loop gives a further batch until the call has settled. A loop's own commit has no `write`.
    */
   during<T>(
     call: (track: <Options extends SendOptions | undefined>(options: Options) => Options) => Promise<T>,
+    write?: Write,
   ): Promise<T> {
     const carried: (readonly [Cursor, bigint])[] = []
     const result = call((options) => {
@@ -78,6 +84,7 @@ export class Commits {
         this.#batchesWithoutOffsets = 0
         this.#onProgress()
       }
+      if (write?.failure?.isSkipped === true) return
       for (const [cursor, offset] of carried) cursor.trackSettled(offset, failure)
     }
     const settled = result.then(
@@ -86,7 +93,8 @@ export class Commits {
     )
     this.#inFlight.add(settled)
     // A new promise, so that a failure which the user ignores is still an unhandled rejection.
-    return settled.then(() => result)
+    const outcome = settled.then(() => result)
+    return write?.reported(outcome) ?? outcome
   }
 
   /** Undefined for malformed offsets, which the send itself then refuses. */

@@ -66,6 +66,11 @@ export class Cursor {
     this.#onChange()
   }
 
+  /** Records the failure of a write that may have held the results of the uncommitted messages. */
+  trackFailedWrite(error: unknown): void {
+    if (this.#owed !== undefined) this.trackSettled(this.#owed, { error })
+  }
+
   trackSettled(offset: bigint, failure?: { readonly error: unknown }): void {
     if (failure === undefined) {
       if (offset >= (this.#owed ?? 0n)) this.#owed = undefined

@@ -5,7 +5,7 @@
  * Partitions are opened and read independently, so one that is slow or has no leader holds up no other.
  */
 
-import { coordinationError, isCoordinationError, retriableError } from '../base/errors.js'
+import { coordinationError, retriableError, throwUnwrapped } from '../base/errors.js'
 import { linkedSignal, whenAborted, withSignal } from '../base/linked-signal.js'
 import { Notifier } from '../base/notifier.js'
 import { dateOf, sleep } from '../base/runtime.js'
@@ -216,15 +216,15 @@ export class Loop {
   }
 
   async #commit(cursors: readonly Cursor[]): Promise<void> {
-    await this.#owner.writer?.commit(offsetsOf(this.#group?.id ?? '', cursors)).catch(throwAsReader)
+    await this.#owner.writer?.commit(offsetsOf(this.#group?.id ?? '', cursors)).catch(throwUnwrapped)
   }
 
   #throwIfSendFailed({ failedSend, buffer }: Cursor): void {
     if (failedSend === undefined) return
     const { error: cause } = failedSend
     const message =
-      `A send with the offsets of ${nameOf(buffer.source)} has failed, so reading on would skip its messages. ` +
-      `To skip them, call send([], { offsets }). The failure: ${thrownText(cause)}`
+      `A write has failed while a batch of ${nameOf(buffer.source)} was uncommitted, so reading on would skip its messages. ` +
+      `To skip them, call send([], { offsets }). If the write is not for that batch, give it the option skipIf. The failure: ${thrownText(cause)}`
     throw coordinationError('TRANSACTION_ABORTED', message, { role: this.#owner.writer?.name ?? '' }, { cause })
   }
 
@@ -255,7 +255,7 @@ export class Loop {
       // Every cached partition count is below Infinity, so it is used only if it is less than a second old.
       askPartitionCount(metadata, topic, Number.POSITIVE_INFINITY, cappedAt(deadline, cluster.deadline(1)), 'Read'),
     )
-    const count = await withSignal(counting, this.#signal).catch(throwAsReader)
+    const count = await withSignal(counting, this.#signal).catch(throwUnwrapped)
     if (!this.#exceedsShards(count)) this.#owner.counted?.(topic, count, true)
     const missing = this.#plan.partitions?.find((partition) => partition >= count)
     if (missing !== undefined) {
@@ -400,11 +400,6 @@ export class Loop {
     if (this.#signal.aborted) close()
     else whenAborted(this.#signal, close)
   }
-}
-
-/** Lookups and commits wrap `UNAUTHORIZED` in `REFUSED`, and fetches do not. Unwraps it, so users see one code. */
-function throwAsReader(error: unknown): never {
-  throw isCoordinationError(error, 'REFUSED') && isCoordinationError(error.cause, 'UNAUTHORIZED') ? error.cause : error
 }
 
 /** The promise is awaited only once the user iterates, and must not be an unhandled rejection until then. */

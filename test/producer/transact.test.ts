@@ -152,14 +152,6 @@ test('a topic whose lookup keeps failing is not called missing', async () => {
   })
 })
 
-test('a transaction passes a send that waits for another topic, and is told to await one for its own', async () => {
-  const parked = leadership.send(toMissing).catch(() => undefined)
-  await clock.settle(leadership.transact((transaction) => transaction.send(record('passes'))))
-  const overtaking = leadership.transact((transaction) => transaction.send([record('x'), toMissing]))
-  expect(await failure(overtaking)).toMatchObject(aborted(/overtake an earlier send.* await that send first/))
-  await clock.settle(parked)
-})
-
 test.each([
   ['send', (): Promise<unknown> => leadership.send(record('x'))],
   ['transact', (): Promise<unknown> => leadership.transact(async () => undefined)],

@@ -45,3 +45,11 @@ test.each([
 ])('%j is refused', (options, message) => {
   expect(() => fakeEntity(options)).toThrow(message)
 })
+
+test("a fake entity's failed send holds back no offsets, as a real entity's does not", async () => {
+  const tenant = fakeEntity({ name: 'acme' })
+  const offsets = { consumerGroupId: 'g', topics: [{ topic: 'calls', partitions: [{ partition: 0, offset: '1' }] }] }
+  const sends = [tenant.send(record('x'.repeat(2_000_000))), tenant.send(record('next'), { offsets })]
+  expect(await Promise.allSettled(sends)).toMatchObject([{ status: 'rejected' }, { status: 'fulfilled' }])
+  expect(tenant.committedOffsets).toHaveLength(1)
+})

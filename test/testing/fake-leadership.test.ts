@@ -86,6 +86,34 @@ describe('work does the same on the fake and on the real handle', () => {
         }),
       ['CONFIG', []],
     ],
+    [
+      'a note that did not wait for a failed send',
+      async (l) => {
+        await Promise.allSettled([l.send(record), l.send(nowhere), l.send(record, { note: '3' })])
+        return [codeOf(l.signal.reason), await l.resign()]
+      },
+      [['TERM_ENDED', 'resigned'], ['x']],
+    ],
+    [
+      'a note behind a send and a transaction that skipIf excuses',
+      async (l) => {
+        const skipping = { skipIf: () => true }
+        const failing = [l.send(nowhere, skipping), l.transact((t) => t.send(nowhere), skipping)]
+        await Promise.allSettled([...failing, l.send(record, { note: '3' })])
+        return l.signal.aborted
+      },
+      [false, ['x']],
+    ],
+    [
+      'a loop that reads on after a transaction has thrown before its offsets',
+      async (l) => {
+        await l.send(record)
+        for await (const _ of l.read('out', { groupId: 'g', from: 'earliest' })) {
+          await l.transact(() => Promise.reject(new Error('no'))).catch(() => undefined)
+        }
+      },
+      ['TRANSACTION_ABORTED', ['x']],
+    ],
     ['a partition that is not there', (l) => l.send(nowhere), ['REFUSED', []]],
     [
       'a record that is too large',

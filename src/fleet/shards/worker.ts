@@ -22,8 +22,10 @@ export class Worker {
   #failures: { readonly count: number; readonly since: number; retriedAt?: number } | undefined
   /** Calls of `work` that ended on an uncommitted batch since the last commit, however long each of them ran. */
   #failuresWithoutCommit = 0
+  /** Set while a call of `work` runs on whose handle a failed write has closed. The time is monotonic ms. */
+  #gap: { readonly error: Error; readonly at: number } | undefined
 
-  constructor(term: Omit<ShardTerm, 'moving' | 'progressed'>, work: ShardWork) {
+  constructor(term: Omit<ShardTerm, 'moving' | 'progressed' | 'stopped'>, work: ShardWork) {
     const misused = (error: Error): void => {
       term.misused(error)
       this.#moving.abort(error)
@@ -31,7 +33,10 @@ export class Worker {
     const progressed = (): void => {
       this.#failuresWithoutCommit = 0
     }
-    this.#term = { ...term, misused, progressed, moving: this.#moving.signal }
+    const stopped = (error: Error): void => {
+      this.#gap = { error, at: term.reading.services.runtime.monotonicNow() }
+    }
+    this.#term = { ...term, misused, progressed, stopped, moving: this.#moving.signal }
     this.settled = this.#run(work)
   }
 
@@ -52,6 +57,10 @@ export class Worker {
   }
 
   get problem(): string | undefined {
+    const now = this.#term.reading.services.runtime.monotonicNow()
+    if (now - (this.#gap?.at ?? now) > recoveredMs) {
+      return `The work of the ${this.#noun} '${this.#term.ownership.name}' runs on after a failed write, and can write no more; make it return when its signal aborts`
+    }
     const failures = this.#failuresWithoutCommit
     if (failures < 2) return undefined
     return `The work of the ${this.#noun} '${this.#term.ownership.name}' has failed ${failures} times without committing a batch; fix it, or read smaller batches with maxMessages`
@@ -90,15 +99,19 @@ export class Worker {
 
   async #call(work: ShardWork): Promise<{ readonly err: unknown } | undefined> {
     const opened = openShard(this.#term)
+    let thrown: { readonly err: unknown } | undefined
     try {
       const { services, fleet } = this.#term.reading
       await services.userWork.track(this.kind, fleet + opened.shard.name, work(opened.shard))
-      return undefined
     } catch (err) {
-      return { err }
-    } finally {
-      const message = `The function that was given the ${this.#noun} '${opened.shard.name}' has ended; await all work inside it`
-      if (await opened.close(coordinationError('CLOSED', message, {}))) this.#failuresWithoutCommit += 1
+      thrown = { err }
     }
+    const message = `The function that was given the ${this.#noun} '${opened.shard.name}' has ended; await all work inside it`
+    if (await opened.close(coordinationError('CLOSED', message, {}))) this.#failuresWithoutCommit += 1
+    const gap = this.#gap?.error
+    this.#gap = undefined
+    // After a gap, the work may have stopped merely because its signal has aborted.
+    const isOwn = gap === undefined || (thrown !== undefined && !isAbortOf(thrown.err, opened.shard.signal))
+    return isOwn || this.#term.ownership.signal.aborted ? thrown : { err: gap.cause }
   }
 }

@@ -9,7 +9,7 @@ export type TermReader = ReadOwner & Required<Pick<ReadOwner, 'writer' | 'threw'
 
 export function termReader(term: Term): TermReader {
   const { services, role } = term
-  const commits = new Commits(services)
+  const commits = new Commits(services, term.checkpoints)
   let positionsTopic: Promise<string | undefined> | undefined
   return {
     ...plainOwner(services, { role }, term.signal, term.stalls),

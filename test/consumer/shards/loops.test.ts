@@ -53,7 +53,7 @@ test('a caught send with a bad field restarts its own shard only, also where no 
   const a = await loop((shard, { offsets }) => shard.send({ topic: 'a b', messages: [] }, { offsets }).catch(ignore))
   write(0, ['0'])
   await until(() => a.starts.length === 3)
-  expect(a.warnings.join()).toMatch(/in-0 has failed.*send\(\[\], \{ offsets \}\).*"a b"/)
+  expect(a.warnings.join()).toMatch(/has failed while a batch of in-0.*send\(\[\], \{ offsets \}\).*"a b"/)
 })
 
 test('a batch whose commit is unknown cannot be sent again', async () => {
