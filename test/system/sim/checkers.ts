@@ -39,6 +39,7 @@ export function violationsOf(world: World): string[] {
     ...unorderedTerms(writes),
     ...sharedTokens(world.history),
     ...lostOrTornWrites(world.history, writes),
+    ...passedWrites(world.history, writes),
     ...strayOffsets(world, writes),
     ...unorderedLeases(leases),
     ...earlyChallenges(world.history, leases),
@@ -176,6 +177,18 @@ function lostOrTornWrites({ attempts }: History, writes: readonly CommittedWrite
     const told = `${attempt.outcome}${attempt.error === undefined ? '' : ` (${attempt.error})`}`
     return [`${attempt.id} of ${attempt.records} record(s) was told as ${told} and is there ${count} times`]
   })
+}
+
+/** An offset commits with its records. So those are in the log only if each write for which it did not wait is too. */
+function passedWrites({ attempts }: History, writes: readonly CommittedWrite[]): string[] {
+  const committed = new Set(writes.map(({ value }) => value))
+  return attempts
+    .filter(({ id }) => committed.has(id))
+    .flatMap(({ id, behind = [] }) =>
+      behind
+        .filter((one) => !committed.has(one.id))
+        .map((one) => `the offset of ${id} has passed ${one.id}, which failed`),
+    )
 }
 
 /**

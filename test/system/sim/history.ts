@@ -20,6 +20,8 @@ export interface Attempt {
   readonly at: number
   /** Of the group's one input partition, where it was committed in the same transaction. */
   readonly offset?: bigint
+  /** The writes of the same term that had not settled at this call, and that have no `skipIf`. */
+  readonly behind?: readonly Attempt[]
   outcome: AttemptOutcome
   settledAt?: number
   error?: string

@@ -68,6 +68,8 @@ export class MemberLife {
   readonly #stop = new AbortController()
   readonly #leading = new Map<string, Leadership>()
   readonly #calls = new Map<object, string>()
+  /** The terms that have stored an offset without awaiting the one before. */
+  readonly #overlapping = new WeakSet<Leadership>()
   readonly #confirmedIds = new Set<bigint>()
   #attempts = 0
   #isDeposing = false
@@ -227,7 +229,10 @@ export class MemberLife {
         await this.call(
           'lead',
           this.client.lead(role, (leadership) => this.#work(leadership).then(() => true), { signal }),
-        )
+        ).catch((error: unknown) => {
+          if (!namesSkipIf(error)) throw error
+          counts.note('lead ended: a failed write')
+        })
         if (!signal.aborted) await sleep(process, 10 + process.random() * 200, signal)
       }
     } catch (error) {
@@ -272,6 +277,9 @@ export class MemberLife {
     const reason: unknown = leadership.signal.aborted ? leadership.signal.reason : undefined
     tenure.until = clock.wallNow()
     tenure.endedBy = reason === undefined ? 'return' : codeOf(reason)
+    if (namesSkipIf(reason) && !this.#overlapping.has(leadership)) {
+      history.violations.push(`a failed write ended term ${term} of ${process.name}, which had awaited each offset`)
+    }
     if (reason !== undefined) {
       counts.note(`state: ended ${tenure.endedBy}${reasonOf(reason)}`)
       history.tell(
@@ -292,7 +300,14 @@ export class MemberLife {
     } else if (dice < 0.55) {
       const good = [undefined, undefined]
       const timestamps = process.random() < 0.5 ? [...good, yearNobodyMeans] : [yearNobodyMeans, ...good]
-      await Promise.all(timestamps.map((timestamp) => this.#sendTogether(leadership, timestamp)))
+      const skips = dice < 0.535
+      this.#overlapping.add(leadership)
+      const first = this.#options.history.attempts.length
+      await Promise.all(
+        timestamps.map((timestamp) =>
+          this.#sendTogether(leadership, timestamp, skips ? undefined : this.#options.history.attempts.slice(first)),
+        ),
+      )
     } else if (dice < 0.65) {
       await Promise.all(
         [0, 1, 2].map(() =>
@@ -336,8 +351,15 @@ export class MemberLife {
     }
   }
 
-  /** One call with two records and the group's place. The broker refuses the second record for a wrong timestamp. */
-  async #sendTogether(leadership: Leadership, timestamp: string | undefined): Promise<void> {
+  /**
+   * One call with two records and the group's place. The broker refuses the second record for a wrong timestamp. Without
+   * `behind`, the call has a `skipIf` that lets later offsets pass it.
+   */
+  async #sendTogether(
+    leadership: Leadership,
+    timestamp: string | undefined,
+    behind?: readonly Attempt[],
+  ): Promise<void> {
     const { guardedTopic: topic, guardedPartitions, groupId, process, nextOffset } = this.#options
     const anywhere = (): number => Math.floor(process.random() * guardedPartitions)
     const offset = nextOffset()
@@ -355,9 +377,11 @@ export class MemberLife {
               consumerGroupId: groupId,
               topics: [{ topic: 'inputs', partitions: [{ partition: 0, offset: `${offset}` }] }],
             },
+            skipIf: () => behind === undefined,
           },
         ),
       BigInt(offset),
+      behind,
     )
   }
 
@@ -367,6 +391,7 @@ export class MemberLife {
     records: number,
     write: (value: string) => Promise<unknown>,
     offset?: bigint,
+    behind: readonly Attempt[] = [],
   ): Promise<Attempt> {
     const { history, process, clock, counts } = this.#options
     this.#attempts += 1
@@ -379,6 +404,7 @@ export class MemberLife {
       records,
       at: clock.wallNow(),
       outcome: 'under-way',
+      behind,
       ...(offset === undefined ? {} : { offset }),
     }
     history.attempts.push(attempt)
@@ -402,11 +428,20 @@ export class MemberLife {
     const { guardedTopic: topic, history } = this.#options
     const { role } = leadership
     if (this.#stop.signal.aborted) return
-    if (leadership.remainingMs() !== 0) history.violations.push(`an ended leadership of '${role}' has time left`)
+    // After a failed write, the lease lasts until the leader has resigned.
+    const isResigning = namesSkipIf(leadership.signal.reason)
+    if (!isResigning && leadership.remainingMs() !== 0)
+      history.violations.push(`an ended leadership of '${role}' has time left`)
     await this.attempt(leadership, 1, (value) => leadership.send({ topic, messages: [{ partition: 0, value }] }))
   }
 }
 
+/** Whether the error reports that an offset did not wait for a failed write. */
+function namesSkipIf(error: unknown): boolean {
+  return isCoordinationError(error) && error.message.includes('skipIf')
+}
+
 function reasonOf(error: unknown): string {
+  if (namesSkipIf(error)) return ' by a failed write'
   return isCoordinationError(error, 'FENCED') ? ` ${error.reason}` : ''
 }

@@ -70,6 +70,7 @@ export const minimumsOfRoles: Minimums = {
   'state: ended FENCED external-mint': 40,
   'state: ended LEASE_EXPIRED': 100,
   'state: ended TERM_ENDED': 80,
+  'state: ended TERM_ENDED by a failed write': 100,
   'lead ended: SUPERSEDED': 20,
   'state: deposed': 20,
   'state: a transaction timed out': 20,

@@ -48,23 +48,20 @@ export class Chores {
       for await (const { messages, offsets } of reading) {
         const partitions = offsets.topics.flatMap((one) => one.partitions)
         if (partitions.length > 1) this.#stage.world.counts.note('read: a batch of several partitions')
-        // A call that fails after it was given the offsets does not end this loop, because `read` must do that.
-        let hasOffsets = true
+        // A call that fails does not end this loop, because `read` must do that.
         await this.#life.attempt(leadership, messages.length, (value) => {
           const responses = messages.map((input) => ({ partition: responsePartition, key: input.value, value }))
           if (this.#life.process.random() < 0.7) {
             return this.#called('send', leadership.send({ topic, messages: responses }, { offsets }))
           }
-          hasOffsets = false
           const inTransaction = leadership.transact(async (transaction) => {
             await transaction.send({ topic, messages: responses })
-            hasOffsets = true
             await transaction.sendOffsets(offsets)
           })
           return this.#called('transact', inTransaction)
         })
         left -= 1
-        if (left === 0 || !hasOffsets) break
+        if (left === 0) break
       }
     }
     await this.#called('read', loop())
