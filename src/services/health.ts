@@ -142,6 +142,8 @@ export interface CampaignHealth {
   gone(): void
 }
 
+type ErrorWords = Omit<NonNullable<RoleHealth['lastError']>, 'msAgo'>
+
 interface TrackedRole {
   readonly leaseMs: number
   readonly heard: Heard
@@ -153,7 +155,8 @@ interface TrackedRole {
   isCutOff?: boolean | undefined
   /** The work of `lead` has ended in this campaign's term. So `lead` only resigns, or pauses before the next. */
   hasWorkEnded?: boolean
-  lastError: { readonly error: unknown; readonly at: number } | undefined
+  /** Only the words: an error's stack holds its term, which holds an entry with the error before, and so on. */
+  lastError: { readonly words: ErrorWords; readonly at: number } | undefined
   term: (() => TermHealth) | undefined
 }
 
@@ -215,7 +218,7 @@ export class HealthRegistry {
       failed: (error) => {
         const at = this.#runtime.monotonicNow()
         entry.failingSince ??= at
-        entry.lastError = { error, at }
+        entry.lastError = { words: wordsOf(error), at }
       },
       succeeded: () => {
         entry.failingSince = undefined
@@ -229,7 +232,7 @@ export class HealthRegistry {
       stopped: (error) => {
         change('stopped')
         entry.isCutOff = isCoordinationError(error, 'LEASE_EXPIRED')
-        entry.lastError = { error, at: entry.changedAt }
+        entry.lastError = { words: wordsOf(error), at: entry.changedAt }
       },
       resigned: () => (this.#leads.has(role) ? change('resigned') : gone()),
       gone,
@@ -251,7 +254,8 @@ export class HealthRegistry {
       workThrew: (error, leaseMs) => {
         this.#recordIn(this.#failingWorks, role, leaseMs).failed('attempts of its work', error)
         // Another call may have begun to campaign for the role.
-        if (this.#entries.has(role) && this.#entries.get(role)?.activity !== 'resigned') return
+        const { activity, isCutOff } = this.#entries.get(role) ?? {}
+        if (activity === 'leading' || activity === 'standing-by') return
         const now = this.#runtime.monotonicNow()
         this.#entries.set(role, {
           leaseMs,
@@ -260,7 +264,8 @@ export class HealthRegistry {
           activity: 'stopped',
           changedAt: now,
           failingSince: undefined,
-          lastError: { error, at: now },
+          isCutOff,
+          lastError: { words: wordsOf(error), at: now },
           term: undefined,
         })
       },
@@ -312,8 +317,7 @@ export class HealthRegistry {
   #healthOf(role: Role, entry: TrackedRole): RoleHealth {
     const now = this.#runtime.monotonicNow()
     const error = entry.lastError
-    const lastError =
-      error === undefined ? {} : { lastError: { ...wordsOf(error.error), msAgo: Math.floor(now - error.at) } }
+    const lastError = error === undefined ? {} : { lastError: { ...error.words, msAgo: Math.floor(now - error.at) } }
     if (entry.activity === 'leading' && entry.term !== undefined) {
       const ofTerm = entry.term()
       const { memberId, token, term, remainingMs, confirmedMsAgo, lastFailure } = ofTerm
@@ -390,7 +394,7 @@ function inWholeMs<Fields extends object>(fields: Fields): Fields {
   return { ...fields, ...Object.fromEntries(whole) }
 }
 
-function wordsOf(error: unknown): Omit<NonNullable<RoleHealth['lastError']>, 'msAgo'> {
+function wordsOf(error: unknown): ErrorWords {
   const [{ error: message, reason }, code] = [describeThrown(error), fieldOf(error, 'code')]
   return { message, ...(typeof code === 'string' && { code }), ...(reason && reason !== code && { reason }) }
 }

@@ -17,6 +17,8 @@ export class ProgressClock {
   /** The loops whose handlers hold a batch, and since when. The oldest batch comes first. */
   readonly #heldSince = new Map<LoopWatch, number>()
   #loadingTables = 0
+  /** A worker has started, and has not reported progress since. It may never do so. */
+  #awaitsProgress = false
   #lastProgress = 0
   /** For how long the clock has stood still in all, without the present wait. */
   #stoodMs = 0
@@ -34,15 +36,17 @@ export class ProgressClock {
     return this.#timeoutMs
   }
 
-  start(onTimeout: () => void): void {
+  start(onTimeout: () => void, keepsBatches = false): void {
     this.#onTimeout = onTimeout
     // A job's earlier run may have left a loop with a batch, and never return to it.
-    this.#heldSince.clear()
+    if (!keepsBatches) this.#heldSince.clear()
     this.progress()
     this.#standOrRun()
   }
 
-  stop(): void {
+  /** Does nothing if the clock has been started again with another callback. */
+  stop(onTimeout: () => void): void {
+    if (this.#onTimeout !== onTimeout) return
     this.#onTimeout = undefined
     this.#timer?.cancel()
     this.#timer = undefined
@@ -51,6 +55,15 @@ export class ProgressClock {
   /** Leaves the timer alone, so that a call for each record is cheap. The timer sets itself again if it is early. */
   progress(): void {
     this.#lastProgress = this.#now
+    if (!this.#awaitsProgress) return
+    this.#awaitsProgress = false
+    this.#standOrRun()
+  }
+
+  /** Until the next `progress`, the clock runs only while a loop holds a batch. */
+  standUntilProgress(): void {
+    this.#awaitsProgress = true
+    this.#standOrRun()
   }
 
   watchLoop(): LoopWatch {
@@ -108,7 +121,8 @@ export class ProgressClock {
   }
 
   #standOrRun(): void {
-    if (this.#loadingTables > 0 || (this.#waitingLoops.size > 0 && this.#heldSince.size === 0)) {
+    const waits = this.#awaitsProgress || this.#waitingLoops.size > 0
+    if (this.#loadingTables > 0 || (waits && this.#heldSince.size === 0)) {
       this.#standsAt = this.#now
       return
     }

@@ -10,11 +10,14 @@ type Work<A extends unknown[], T> = (leadership: Leadership, ...more: A) => Prom
 /**
  * Returns a function that settles as `work` does, or rejects with a `TimeoutError` once `work` has made no progress for
  * `timeoutMs`. The term then has that error as its `hang`, and the caller must resign.
+ *
+ * `keepsBatches`: `work` continues an earlier call in the term, so the batches that its loops hold still count.
  */
 export function withProgressTimeout<A extends unknown[], T>(
   { runtime, diagnostics }: { readonly runtime: ClosableRuntime; readonly diagnostics: Diagnostics },
   timeoutMs: number | undefined,
   work: Work<A, T>,
+  keepsBatches = false,
 ): Work<A, T> {
   if (typeof timeoutMs !== 'number') return work
   return (leadership, ...more) =>
@@ -24,17 +27,26 @@ export function withProgressTimeout<A extends unknown[], T>(
       term.progressClock ??= new ProgressClock(runtime, timeoutMs)
       const clock = term.progressClock
       const stop = (): void => {
-        clock.stop()
+        clock.stop(onTimeout)
         unlink?.()
       }
       // The clock's timer must not keep the process alive once the client has closed.
       const unlink = runtime.closed && whenAborted(runtime.closed, stop)
-      clock.start(() => {
+      let hasSettled = false
+      const onTimeout = (): void => {
         stop()
+        if (hasSettled && !term.producer.hasTransacts) return
         const error = timeoutError(role, timeoutMs)
         reject(error)
         term.giveUpWork(error)
-      })
+      }
+      clock.start(onTimeout, keepsBatches)
+      // A resignation, or the record of a job's run, waits for a `transact` that the work has left behind.
+      const settled = (): void => {
+        hasSettled = true
+        if (term.producer.hasTransacts) void term.producer.idle().then(stop)
+        else stop()
+      }
       const fail = (error: unknown): void => {
         if (term.hang === undefined) reject(error)
         else if (error !== term.hang && !isAbortOf(error, signal)) {
@@ -42,7 +54,7 @@ export function withProgressTimeout<A extends unknown[], T>(
           diagnostics.warn({ role, err: error }, message)
         }
       }
-      void (async () => await work(leadership, ...more))().finally(stop).then(resolve, fail)
+      void (async () => await work(leadership, ...more))().finally(settled).then(resolve, fail)
     })
 }
 
