@@ -313,6 +313,7 @@ function lostMarkersOf({ cluster, settings, memory, diagnostics }: ClientService
       diagnostics.warn(
         { role, topic, partition, offset: String(offset), transactionalId: role },
         `Aborting the transaction of '${role}' at offset ${offset} of ${topic}-${partition}, because Kafka has left it without a marker. Its records may have been acknowledged; the runbook is in docs/operations/runbooks.md#hanging-transactions`,
+        'hanging-transaction',
       )
     },
   })

@@ -37,6 +37,7 @@ import { FirstReads } from '../topics/read/first-reads.js'
 import { longPollMs } from '../topics/read/long-poll.js'
 import { Tailer } from '../topics/read/tailer.js'
 import { LazyTopic } from '../topics/table/lazy-topic.js'
+import { warnOfTopic } from '../topics/topic-warnings.js'
 import { ClockJumpDetector } from './clock-jump-detector.js'
 import { closableConnection, type RequestObserver } from './closable-connection.js'
 import { HealthRegistry } from './health.js'
@@ -144,7 +145,7 @@ export function openServices(given: Settings, opened: ClusterConnection, diagnos
   async function tail(spec: TopicSpec, channel: ChannelName, deadline: Deadline, needs?: RecordParts): Promise<Tailer> {
     const { topic } = spec
     const facts = await ensureTopic(cluster, spec, deadline)
-    for (const warning of facts.warnings) diagnostics.warn({ topic }, warning)
+    warnOfTopic(diagnostics, topic, facts)
     const longestSilenceMs = Math.max(1_000, (facts.deleteRetentionMs ?? shortestRetentionMs) / 4)
     const replicas = absentReplicas.get(topic) ?? new AbsentReplicas(topic)
     absentReplicas.set(topic, replicas)

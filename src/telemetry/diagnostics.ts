@@ -6,7 +6,9 @@
 
 import diagnosticsChannel from 'node:diagnostics_channel'
 import { isPromise } from '../base/is-promise.js'
+import { type Runtime, systemRuntime } from '../base/runtime.js'
 import { describeThrown, thrownStack } from '../base/thrown.js'
+import { type LossKind, lossLimit } from './losses.js'
 import type { TraceObserver } from './tracing.js'
 
 /** A logger in pino's shape. It never gets the payload of a record. */
@@ -260,6 +262,21 @@ const levels: { readonly [Name in DiagnosticName]: keyof Logger } = {
   transaction: 'debug',
 }
 
+/** The events that are losses. A logger gets them as events, so these texts are only for a program without one. */
+const lossReports: {
+  readonly [Name in DiagnosticName]?: (message: DiagnosticMessages[Name], warn: Diagnostics['warn']) => void
+} = {
+  lost({ role, code, error }, warn) {
+    if (code !== 'CLOSED')
+      warn({ role }, `This process has lost the role '${role}' (${code}): ${error.message}`, 'role')
+  },
+  'unreadable-record'(record, warn) {
+    const { topic = 'the coordination topic', partition, offset, reason } = record
+    const message = `The record at offset ${offset} in partition ${partition} of ${topic} cannot be decoded: ${reason}. Run mandate doctor`
+    warn({ topic }, message, 'unreadable-record')
+  },
+}
+
 /** Node.js holds channels weakly. When it collects one, it may forget a newer one of that name with its subscribers. */
 const channels = new Map(
   (Object.keys(levels) as DiagnosticName[]).map((name) => [
@@ -293,7 +310,8 @@ export interface Diagnostics {
   emit<Name extends DiagnosticName>(name: Name, message: DiagnosticMessages[Name]): void
   readonly debug: (fields: object, message: string) => void
   info(fields: object, message: string): void
-  warn(fields: object, message: string): void
+  /** With `loss`, it prints also without a logger, at a limited rate. */
+  warn(fields: object, message: string, loss?: LossKind): void
   /**
    * As `warn`. Without a logger it becomes a warning of the process, for what a program must not wait for in silence.
    */
@@ -317,7 +335,7 @@ function withRoundedMs(fields: object): object {
 }
 
 /** Diagnostics that publish to the channels, and to `logger` where there is one. */
-export function diagnosticsTo(logger: Logger | undefined): Diagnostics {
+export function diagnosticsTo(logger: Logger | undefined, runtime: Runtime = systemRuntime): Diagnostics {
   const log = (level: keyof Logger, fields: object, message: string): void => {
     // A logger that throws or rejects must not end a term.
     try {
@@ -325,8 +343,14 @@ export function diagnosticsTo(logger: Logger | undefined): Diagnostics {
       if (isPromise(result)) result.catch(() => undefined)
     } catch {}
   }
-  const warn = (fields: object, message: string): void => {
-    const reason = logger !== undefined && 'err' in fields && describeThrown(fields.err).reason
+  const limit = lossLimit(runtime)
+  const warn = (fields: object, message: string, loss?: LossKind): void => {
+    if (logger === undefined) {
+      const text = loss && limit(loss, fields, message)
+      if (text !== undefined) process.emitWarning(text, { type: 'MandateWarning' })
+      return
+    }
+    const reason = 'err' in fields && describeThrown(fields.err).reason
     log('warn', { component: 'mandate', ...(reason && { reason }), ...fields }, message)
   }
   const observers = new Set<Observer>()
@@ -335,7 +359,7 @@ export function diagnosticsTo(logger: Logger | undefined): Diagnostics {
     emit(name, message) {
       channels.get(name)?.publish(message)
       for (const { events } of observers) events[name]?.(message)
-      if (logger === undefined) return
+      if (logger === undefined) return lossReports[name]?.(message, warn)
       // pino prints the stack of an error only under the name `err`.
       const cause = 'error' in message && { err: message.error }
       log(levels[name], { component: 'mandate', event: name, ...message, ...cause }, `mandate ${name}`)

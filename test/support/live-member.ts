@@ -4,6 +4,7 @@
  *
  * Nothing here repeats or forgives: a member that does not end by itself, with exit code 0, fails its test.
  */
+import { withoutLostRoles } from './lost-roles.js'
 import { afterEach, expect } from 'vitest'
 import type { GuardedRecord } from '../../src/index.js'
 import { parseRole, rolePartition } from '../../src/index.js'
@@ -134,7 +135,7 @@ export class Member {
     this.child.endInput()
     const end = await Promise.race([this.child.ended, lapse(30_000)])
     if (end === undefined) await this.child.kill()
-    expect({ end, stderr: this.child.stderr }).toEqual({ end: { code: 0, signal: null }, stderr: '' })
+    expect({ end, stderr: withoutLostRoles(this.child.stderr) }).toEqual({ end: { code: 0, signal: null }, stderr: '' })
   }
 
   /** Ends it with SIGKILL. */

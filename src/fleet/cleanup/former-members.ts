@@ -124,5 +124,5 @@ async function fence(logs: FleetLogs, member: MemberId, isFormer: () => boolean,
     throw missingPermissionIn(error) ?? error
   }
   const message = `The member '${member}' was fenced, because Kafka knows its transactional id but '${log.topic}' has no record of it; if that topic was deleted, see docs/operations/runbooks.md#a-deleted-topic`
-  services.diagnostics.warn({ fleet: log.view.fleet, member }, message)
+  services.diagnostics.warn({ fleet: log.view.fleet, member }, message, 'two-owners')
 }

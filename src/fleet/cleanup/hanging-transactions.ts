@@ -81,6 +81,7 @@ export function watchHangingTransactions(services: Services, log: FleetLog): () 
     diagnostics.warn(
       { fleet: log.view.fleet, topic, partition, offset: String(firstOffset), transactionalId, ageMs },
       `The transaction of ${owner} at offset ${firstOffset} of ${topic}-${partition} ${fate}`,
+      'hanging-transaction',
     )
   }
 

@@ -117,6 +117,10 @@ export class WatermarkWriter {
     if (uncovered === undefined || uncovered.isReported || now - uncovered.since < longestUncoveredMs) return
     uncovered.isReported = true
     const message = `The deduplication watermark of ${store.topic}-${partition} has lagged for ${longestUncoveredMs / 60_000} minutes, so a stale replica could make processed messages run again; look for a backlog or an open transaction there, see docs/reference/messages.md#messages-that-come-back`
-    diagnostics.warn({ fleet: membership.fleet, topic: store.topic, partition, err: this.#failure?.error }, message)
+    diagnostics.warn(
+      { fleet: membership.fleet, topic: store.topic, partition, err: this.#failure?.error },
+      message,
+      'stale-replica',
+    )
   }
 }

@@ -261,7 +261,7 @@ function withoutNotes<State>({ hooks, warn }: PartitionedOptions<State>): Entity
       if (typeof note !== 'string' || !limit.allows()) return
       const message =
         "The checkpoint (note) that `finish` returned is dropped, because placement: 'partition' stores none; store it with update()"
-      warn(entity.name as EntityName, undefined, message)
+      warn(entity.name as EntityName, undefined, message, 'dropped')
     },
   }
 }

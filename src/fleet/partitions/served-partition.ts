@@ -5,6 +5,7 @@
  * A former owner that lives still has a valid token. So the partition's row is written only after `settled`, when no
  * entity can be opened any more, and all their writes and erasures have ended.
  */
+
 import { deferred } from '../../base/deferred.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import type { Notifier } from '../../base/notifier.js'
@@ -12,6 +13,7 @@ import type { Runtime, Timer } from '../../base/runtime.js'
 import { longPollMs } from '../../client/internals.js'
 import type { EntityName } from '../../format/fleet/names.js'
 import type { MemberId } from '../../format/names.js'
+import type { LossKind } from '../../telemetry/losses.js'
 import type { StateStore } from '../durable/store/state-store.js'
 import type { Membership } from '../member/membership.js'
 import type { Mailboxes } from '../messages/mailboxes.js'
@@ -36,7 +38,7 @@ export interface PartitionContext<State> {
   readonly lastFinish: { at: number }
   /** Notified when a partition takes no further entity. */
   readonly changes: Notifier
-  warn(entity: EntityName, error: unknown, message: string): void
+  warn(entity: EntityName, error: unknown, message: string, loss?: LossKind): void
 }
 
 /** Since when (monotonic ms) a move has this target, and the target shows this progress. */
@@ -205,7 +207,7 @@ export class ServedPartition<State> implements ShardWorker, EntityPartition {
     if (unfinished[0] === undefined) return
     const { name } = unfinished[0]
     const message = `The handover of the partition '${this.name}' timed out. Entities released before their work had ended: ${unfinished.length}, such as '${name}'. Look for work of that entity that is slow or hangs`
-    this.#options.warn(name, undefined, message)
+    this.#options.warn(name, undefined, message, 'cut-work')
   }
 
   #trackProgress(served: ServedEntity<State>): void {

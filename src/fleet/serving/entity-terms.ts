@@ -287,7 +287,7 @@ export class EntityTerms<State> {
     const entity = this.longestWait?.entity ?? (signal.aborted ? this.#served.keys().next().value : undefined)
     if (entity === undefined) return
     const message = `Leaving the fleet timed out. Entities released before their work had ended: ${this.#served.size}, such as '${entity}'. Look for work of that entity that is slow or hangs`
-    this.#options.warn(entity, undefined, message)
+    this.#options.warn(entity, undefined, message, 'cut-work')
   }
 
   /** Resolves when every term knows of a lost lease, so that each skipped `finish` has been reported. */
@@ -370,7 +370,7 @@ export class EntityTerms<State> {
     if (owner === member || term <= served.term || session !== sessionOf(log.view, member)) return
     const why = `'${owner}' has claimed '${served.name}' of '${fleet}' while this member owned it, so both may have written. A replica of the fleet topic may be stale; see ${staleReplicaRunbook}`
     const details = { fleet, entity: served.name, reason: 'served', owner, retryAfterMs: 0 } as const
-    this.#options.warn(served.name, undefined, why)
+    this.#options.warn(served.name, undefined, why, 'two-owners')
     served.lose(coordinationError('NOT_OWNER', why, details), { why })
     served.unpark()
   }

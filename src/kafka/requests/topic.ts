@@ -27,6 +27,8 @@ export interface TopicFacts {
   readonly deleteRetentionMs: number | undefined
   /** What works, but less well than it could. */
   readonly warnings: readonly string[]
+  /** The warnings that say that the topic was just created with too few replicas, or without a setting. */
+  readonly compromises?: readonly string[]
 }
 
 /**
@@ -41,6 +43,7 @@ export async function ensureTopic(cluster: Cluster, spec: TopicSpec, deadline: D
   const early = askSettings(cluster, spec.topic, deadline).catch(() => undefined)
   const { found, warnings } = await finding
   const partitions = found.partitions.length
+  const facts = { partitions, topicId: found.topicId, ...(warnings.length > 0 && { compromises: warnings }) }
   if (spec.partitionsAreFixed && partitions !== spec.partitions) {
     throw misfit(spec, 'partitions', String(partitions), String(spec.partitions))
   }
@@ -53,7 +56,7 @@ export async function ensureTopic(cluster: Cluster, spec: TopicSpec, deadline: D
   }
   if (configs === undefined) {
     const unchecked = `The settings of topic '${spec.topic}' could not be read, so they are not checked. Grant DESCRIBE_CONFIGS on the topic, if the cluster supports DescribeConfigs`
-    return { partitions, topicId: found.topicId, deleteRetentionMs: undefined, warnings: [...warnings, unchecked] }
+    return { ...facts, deleteRetentionMs: undefined, warnings: [...warnings, unchecked] }
   }
   const replicas = minOf(found.partitions.map((partition) => partition.replicas.length))
   refuseMisfits(spec, configs, replicas)
@@ -61,8 +64,7 @@ export async function ensureTopic(cluster: Cluster, spec: TopicSpec, deadline: D
   if (missingCodec !== undefined) throw codecError(spec.topic, missingCodec)
   const deleteRetentionMs = limitOf(configs, retentionSetting)
   return {
-    partitions,
-    topicId: found.topicId,
+    ...facts,
     deleteRetentionMs,
     warnings: [...warnings, ...warningsOf(spec.topic, configs), ...retentionWarnings(spec, deleteRetentionMs)],
   }

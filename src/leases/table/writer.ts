@@ -95,7 +95,7 @@ export class StoreWriter {
     })
     if (!isMarkerLost) return
     const message = `Aborting a transaction of '${member}' in the lease store, because Kafka has left it without a marker; ${runbook}`
-    diagnostics.warn({ transactionalId, offset: String(row.offset) }, message)
+    diagnostics.warn({ transactionalId, offset: String(row.offset) }, message, 'hanging-transaction')
     const { idAndEpoch } = await this.#bump(transactionalId, deadline)
     await abortHanging(cluster, transactionalId, idAndEpoch, [place], deadline)
     diagnostics.emit('healed', { ...found, cause: 'lost-marker' })

@@ -5,6 +5,7 @@
  * Terms are offsets, so in a topic that was made again they begin below those that a fence outside Kafka has seen. The
  * padding means nothing to any port: in the coordination topic it is tombstones of registrations that never were.
  */
+
 import { coordinationError } from '../../base/errors.js'
 import { wallNow } from '../../base/runtime.js'
 import { paddingKey } from '../../format/fleet/key.js'
@@ -20,6 +21,7 @@ import type { Services } from '../../services/services.js'
 import { paddingRecord } from '../../topics/coordination-records.js'
 import { ensureLayout, type WantedLayout } from '../../topics/state-layout.js'
 import { fleetTopicSpec, notesTopicSpec, stateTopicSpec } from '../../topics/topic-specs.js'
+import { warnOfTopic } from '../../topics/topic-warnings.js'
 
 /** Options of `prepareTopic`. */
 export interface PrepareTopicOptions extends AskOptions {
@@ -132,7 +134,7 @@ export async function prepareCoordinationTopic(
   }))
   const ensure = async (spec: TopicSpec): Promise<number> => {
     const facts = await ensureTopic(cluster, spec, deadline)
-    for (const warning of facts.warnings) diagnostics.warn({ topic: spec.topic }, warning)
+    warnOfTopic(diagnostics, spec.topic, facts)
     return facts.partitions
   }
   const { partitions } = await services.log(deadline)

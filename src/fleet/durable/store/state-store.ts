@@ -357,7 +357,7 @@ export class StateStore {
   #warnOfMisplaced(partition: number, offset: bigint): void {
     if (!this.#misplacedWarning.allows()) return
     const message = `The message at offset ${offset} of ${this.topic}-${partition} is never processed, because its entity belongs to another partition. Further ones are not reported; if the topic was recreated, restart the senders`
-    this.#services.diagnostics.warn({ fleet: this.#fleet, topic: this.topic, partition }, message)
+    this.#services.diagnostics.warn({ fleet: this.#fleet, topic: this.topic, partition }, message, 'dropped')
   }
 
   #end(cause: CoordinationError): void {

@@ -1,0 +1,78 @@
+/** What a process without a logger prints when it loses a role or data. */
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import type { Leadership } from '../../src/index.js'
+import { diagnosticsTo } from '../../src/telemetry/diagnostics.js'
+import { aborted } from '../support/aborted.js'
+import { silentLogger } from '../support/logger.js'
+import { clock, cluster, newClient, pause, until, useCluster } from '../support/memory.js'
+
+useCluster()
+
+let printed: string[]
+beforeEach(() => {
+  printed = []
+  vi.spyOn(process, 'emitWarning').mockImplementation((text) => void printed.push(String(text)))
+})
+afterEach(() => vi.restoreAllMocks())
+
+const untilAborted = ({ signal }: Leadership): Promise<void> => aborted(signal)
+const depose = (role: string): Promise<unknown> => clock.settle(newClient().depose(role))
+
+test('a lost role prints once a minute, and then says how many lines were left out', async () => {
+  const client = newClient()
+  void client.lead('r', untilAborted)
+  for (const waitMs of [10_000, 10_000, 10_000, 60_000]) {
+    await clock.advance(waitMs)
+    await depose('r')
+  }
+  await clock.advance(1_000)
+  expect(printed).toEqual([
+    expect.stringMatching(/^This process has lost the role 'r' \(FENCED\): .*[^)]$/),
+    expect.stringMatching(/^This process has lost the role 'r' .*left out: 2\./),
+  ])
+})
+
+test('an outage that ends 50 terms prints five of them', async () => {
+  const link = cluster.link()
+  const client = newClient({ kafka: link })
+  await clock.settle(Promise.all(Array.from({ length: 50 }, (_, index) => client.acquire(`r${index}`))))
+  link.cut()
+  await clock.advance(40_000)
+  expect(printed.filter((line) => line.includes('(LEASE_EXPIRED)'))).toHaveLength(5)
+})
+
+test('a resignation, a close, and a loss with a logger print nothing', async () => {
+  const client = newClient()
+  await clock.settle(client.lead('a', (leadership) => leadership.resign()))
+  void client.lead('b', untilAborted)
+  await clock.settle(newClient({ logger: silentLogger }).acquire('c'))
+  await depose('c')
+  await clock.settle(client.close())
+  await clock.advance(100_000)
+  expect(printed).toEqual([])
+})
+
+test.each<[string, (ending: AbortController) => unknown]>([
+  ['a loss', () => depose('r')],
+  ['the abort of lead', (ending) => ending.abort()],
+])('a function that runs on after %s prints after a lease', async (_, end) => {
+  const [client, ending] = [newClient(), new AbortController()]
+  void client.lead('r', () => pause(600_000), { signal: ending.signal })
+  await until(() => client.isLeading('r'))
+  await end(ending)
+  const lines = (): string[] => printed.filter((line) => line.includes("role 'r' still runs"))
+  await clock.advance(29_000)
+  expect(lines()).toEqual([])
+  await clock.advance(200_000)
+  expect(lines()).toHaveLength(1)
+})
+
+test('a flood of one kind hides no other, and other warnings stay quiet', () => {
+  const { warn, emit } = diagnosticsTo(undefined, clock)
+  for (let offset = 0; offset < 100; offset++) {
+    emit('unreadable-record', { topic: 't', partition: 0, offset: `${offset}`, reason: 'too short' })
+  }
+  warn({ topic: 't' }, 'Trying again')
+  warn({ topic: 't' }, 'Aborted', 'hanging-transaction')
+  expect(printed).toEqual([expect.stringContaining('offset 0 in partition 0 of t cannot be decoded'), 'Aborted'])
+})
