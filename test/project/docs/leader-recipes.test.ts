@@ -398,3 +398,20 @@ test('a timer follows the manual clock', async () => {
   await example('testing.md', 'Control time')
   expect(printed).toEqual(['a minute has passed'])
 })
+
+test("the roles guide's worker is active in one replica at a time", async () => {
+  const active = new Set<CoordinationClient>()
+  const standby = watchedClient().client
+  const running = [client, standby].map((one) => {
+    const worker = { run: async () => active.add(one), close: async () => active.delete(one) }
+    return run(recipeOf('roles.md', '## Keep one active instance of a worker'), one, { worker })
+  })
+  await clock.advance(100_000)
+  const [leader, ...others] = active
+  expect(others).toEqual([])
+  await clock.settle((leader as CoordinationClient).close())
+  await clock.advance(1_000)
+  expect([...active]).toEqual([leader === client ? standby : client])
+  await clock.settle(Promise.all([...running, client.close(), standby.close()]))
+  expect(active.size).toBe(0)
+})

@@ -226,10 +226,11 @@ export class MemberLife {
     const { signal } = this.#stop
     try {
       while (!signal.aborted) {
-        await this.call(
-          'lead',
-          this.client.lead(role, (leadership) => this.#work(leadership).then(() => true), { signal }),
-        ).catch((error: unknown) => {
+        const leading: Promise<unknown> =
+          process.random() < 0.3
+            ? this.client.lead(role, this.#worker(), { signal })
+            : this.client.lead(role, (leadership) => this.#work(leadership).then(() => true), { signal })
+        await this.call('lead', leading).catch((error: unknown) => {
           if (!namesSkipIf(error)) throw error
           counts.note('lead ended: a failed write')
         })
@@ -243,6 +244,28 @@ export class MemberLife {
       if (code === 'SUPERSEDED') this.#options.onSuperseded(this, role)
       if (!lawfulEnds.has(code))
         history.violations.push(`lead('${role}') of ${process.name} rejected: ${String(error)}`)
+    }
+  }
+
+  /** The same work in the background, between `start` and `stop`. */
+  #worker(): Readonly<Record<'start' | 'stop', (leadership: Leadership) => Promise<void>>> {
+    const { history, counts, process } = this.#options
+    const violate = (what: string): unknown => history.violations.push(`A worker of ${process.name} ${what}`)
+    let working: Promise<unknown> | undefined
+    return {
+      start: async (leadership) => {
+        if (working !== undefined) violate('was started again before its stop had ended')
+        working = this.#work(leadership).finally(() => leadership.signal.aborted || leadership.resign())
+        // Its `stop` reports a failure.
+        working.catch(() => {})
+        await sleep(process, process.random() * 1_000)
+      },
+      stop: async (leadership) => {
+        if (working === undefined || !leadership.signal.aborted) violate('was stopped without a start or an abort')
+        await working
+        working = undefined
+        counts.note('state: stopped a worker')
+      },
     }
   }
 
