@@ -4,7 +4,7 @@
  *
  * Nothing here repeats or forgives: a member that does not end by itself, with exit code 0, fails its test.
  */
-import { withoutLostRoles } from './lost-roles.js'
+
 import { afterEach, expect } from 'vitest'
 import type { GuardedRecord } from '../../src/index.js'
 import { parseRole, rolePartition } from '../../src/index.js'
@@ -12,6 +12,7 @@ import { Child, type ChildEvent } from './child.js'
 import { makeTopic } from './hand-writer.js'
 import { freshName } from './kafka-suites.js'
 import { kafkaAt } from './kafkajs.js'
+import { withoutLostRoles } from './lost-roles.js'
 import type { Command, MemberFailure, MemberSetup } from './programs/member.js'
 import { type RawRecord, readCommittedLog } from './raw-log.js'
 import { makeTopics } from './topics.js'

@@ -159,7 +159,10 @@ describe('without a logger, the process warns', () => {
     const warnings = processWarnings()
     denyId('tenants/one')
     await clock.advance(120_000)
-    expect(warnings).toEqual([expect.stringMatching(`${keepsTrying}.*Write on transactional id 'tenants/one'`)])
+    expect(warnings).toEqual([
+      expect.stringContaining("has lost the role 'tenants/one'"),
+      expect.stringMatching(`${keepsTrying}.*Write on transactional id 'tenants/one'`),
+    ])
   })
 
   test.each([fleetTopic, '__coordination_state'])('once of a member that ends with the topic %s', async (topic) => {
@@ -169,6 +172,7 @@ describe('without a logger, the process warns', () => {
     await clock.advance(120_000)
     expect(await failure(fleet.open('acme'))).toMatchObject({ code: 'TOPIC' })
     await clock.settle(fleet.leave())
-    expect(warnings).toEqual([expect.stringMatching(`fleet 'tenants' has stopped for good.*${topic}`)])
+    const lost = topic === fleetTopic ? [] : [expect.stringContaining("has lost the role 'tenants/one'")]
+    expect(warnings).toEqual([...lost, expect.stringMatching(`fleet 'tenants' has stopped for good.*${topic}`)])
   })
 })

@@ -1,9 +1,10 @@
 /** Drives `programs/service.ts` as a process, on the current build or on that of a release. */
-import { withoutLostRoles } from '../../support/lost-roles.js'
+
 import { cpSync, renameSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { expect, type TestContext } from 'vitest'
 import { Child } from '../../support/child.js'
+import { withoutLostRoles } from '../../support/lost-roles.js'
 import { projectPath } from '../../support/project-root.js'
 import { buildOlder, olderPath, type Release } from './older-build.js'
 import type { ServiceSetup, Targets } from './programs/service.js'
@@ -61,6 +62,10 @@ export class Service {
   /** Lets it end by itself, which it must do cleanly. */
   async end(): Promise<void> {
     this.child.endInput()
-    expect({ ...(await this.child.ended), stderr: withoutLostRoles(this.child.stderr) }).toEqual({ code: 0, signal: null, stderr: '' })
+    expect({ ...(await this.child.ended), stderr: withoutLostRoles(this.child.stderr) }).toEqual({
+      code: 0,
+      signal: null,
+      stderr: '',
+    })
   }
 }
