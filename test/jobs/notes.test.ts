@@ -77,10 +77,10 @@ test('the command line and the console do without rights to the topic', async ()
 test('a fake leadership keeps notes in call order, and refuses bad and late ones', async () => {
   const leadership = fakeLeadership({ role: 'orders', term: 7 })
   expect(await leadership.lastNote()).toBeUndefined()
-  await Promise.all(['one', 'two'].map((text) => leadership.note(text)))
   for (const bad of ['é'.repeat(32_769), '\ud800', { cursor: 1 }]) {
     await expect(leadership.note(bad as string)).rejects.toMatchObject({ code: 'CONFIG', option: 'text' })
   }
+  await Promise.all(['one', 'two'].map((text) => leadership.note(text)))
   expect(await leadership.lastNote()).toEqual({ text: 'two', memberId: 'fake', term: 7n })
   expect(leadership.committed).toEqual([])
   leadership.lose()
