@@ -255,7 +255,9 @@ export class MemberLife {
     return {
       start: async (leadership) => {
         if (working !== undefined) violate('was started again before its stop had ended')
-        working = this.#work(leadership).finally(() => leadership.signal.aborted || leadership.resign())
+        working = this.#work(leadership).finally(() => {
+          if (!leadership.signal.aborted) void leadership.resign()
+        })
         // Its `stop` reports a failure.
         working.catch(() => {})
         await sleep(process, process.random() * 1_000)
