@@ -48,7 +48,6 @@ export type {
   RolesOptions,
 } from './options/call-options.js'
 export type { ClientOptions, KafkaOptions, SaslOptions } from './options/settings.js'
-export type { SendOptions } from './producer/call.js'
 export type { Codec, CodecRecord, Sendable } from './producer/codec.js'
 export type { TransactionScope } from './producer/guarded-transaction.js'
 export type {
@@ -57,6 +56,7 @@ export type {
   GuardedRecord,
   HeaderValue,
   RecordPosition,
+  SendOptions,
 } from './producer/records.js'
 export type { PaddingProgress, PreparedTopic, PrepareTopicOptions } from './roles/operate/prepare-topic.js'
 export type {

@@ -101,6 +101,26 @@ export interface GuardedOffsets {
   }[]
 }
 
+/** Options of `send`. */
+export interface SendOptions {
+  /**
+   * Consumer offsets to commit in the same transaction. The broker checks the leader's token, and not the generation of
+   * the consumer group (KIP-447).
+   */
+  readonly offsets?: GuardedOffsets | undefined
+  /**
+   * A note for the role, as `Leadership.note` stores it, to commit in the same transaction. The `send` of an entity or
+   * a shard refuses this option.
+   */
+  readonly note?: string | undefined
+  /**
+   * Called with the error if this call fails. If it returns `true`, later notes and offsets may commit without this
+   * call, and the function that leads goes on. The call still rejects. A `transaction.send` refuses this option: give
+   * it to `transact`. An entity needs none, because its failed `send` stops no other call.
+   */
+  readonly skipIf?: ((error: unknown) => boolean) | undefined
+}
+
 /** A checked message. Its headers do not include the stamp. */
 export interface PreparedMessage extends RecordToEncode {
   readonly partition: number | undefined
