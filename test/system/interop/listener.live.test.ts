@@ -134,7 +134,8 @@ describeWithBrokers('a listener that does not await its checkpoints', () => {
 
     const freezeBroker = (ms: number) => async (): Promise<void> => {
       await broker.node.pause()
-      await delay(ms).finally(() => broker.node.resume())
+      await delay(ms)
+      await broker.node.resume()
     }
     const freezeLeader = (ms: number) => () =>
       inEach(async (relay) => {
