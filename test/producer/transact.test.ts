@@ -1,5 +1,5 @@
 /** The time of a `transact` callback, and what becomes of the sends that it makes. */
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import type { Leadership, TransactionScope } from '../../src/index.js'
 import {
   clock,
@@ -80,6 +80,49 @@ test('a transaction that has ended gives no warning, and refuses its use in the 
   await clock.settle(leadership.resign())
   expect(await failure(leaked.sendOffsets(offsets))).toMatchObject(ended)
   expect([halfways(), values()]).toEqual([[], []])
+})
+
+/** The unhandled rejections of this test, which vitest would otherwise report as errors of the run. */
+function unhandledRejections(): readonly unknown[] {
+  const others = process.listeners('unhandledRejection')
+  const reasons: unknown[] = []
+  process.removeAllListeners('unhandledRejection').on('unhandledRejection', (reason) => reasons.push(reason))
+  onTestFinished(() => {
+    process.removeAllListeners('unhandledRejection')
+    for (const listener of others) process.on('unhandledRejection', listener)
+  })
+  return reasons
+}
+
+test.each([0, 1, 2, 3, 4, 5, 6, 7, 8])(
+  'a send that nobody awaits, %i microtasks after the callback has returned, commits or is an unhandled rejection',
+  async (microtasks) => {
+    const unhandled = unhandledRejections()
+    const sendLate = async (transaction: TransactionScope): Promise<void> => {
+      for (let count = 0; count < microtasks; count++) await Promise.resolve()
+      void transaction.send(record('late'))
+    }
+    await clock.settle(leadership.transact(async (transaction) => void sendLate(transaction)))
+    await clock.advance(1_000)
+    expect([...values(), ...unhandled]).toHaveLength(1)
+  },
+)
+
+test('a late send is an unhandled rejection only if transact has not rejected in its place', async () => {
+  const unhandled = unhandledRejections()
+  const sendLate = (transaction: TransactionScope): void =>
+    void pause(100).then(() => void transaction.sendOffsets(offsets))
+  const own = new Error('never mind')
+  const throwing = async (transaction: TransactionScope): Promise<void> => {
+    sendLate(transaction)
+    throw own
+  }
+  expect(await failure(leadership.transact(throwing))).toBe(own)
+  await clock.advance(1_000)
+  expect(unhandled).toEqual([])
+  await clock.settle(leadership.transact(async (transaction) => sendLate(transaction)))
+  await clock.advance(1_000)
+  expect(unhandled).toMatchObject([aborted(/after its callback had ended/, false)])
 })
 
 test('sends that nobody awaits commit in order with the bytes of their call, and those of a tick share a request', async () => {
