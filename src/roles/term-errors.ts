@@ -29,7 +29,8 @@ export function fencedError(term: TermDetails, reason: FencedReason, successor?:
   })
 }
 
-const afterTerm = 'Stop the work of this term. lead() rejoins the election by itself; after acquire(), call it again'
+const afterTerm =
+  'Stop the work of this term. lead() and schedule() rejoin the election by themselves; after acquire(), call it again'
 
 export function leaseExpiredError(term: TermDetails, cause: unknown): CoordinationError {
   const message = `The lease of '${term.role}' expired without a confirmed renewal. ${afterTerm}. If this repeats, look for a blocked event loop or a Kafka outage`

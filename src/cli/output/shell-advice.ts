@@ -19,7 +19,10 @@ const timeout = 'the connection timeout (connectionTimeout)'
 /** The library's exact words, and their replacement. A test finds each of them in the library. */
 export const advice: readonly (readonly [words: string, replacement: Replacement])[] = [
   // Terms and jobs
-  ['Stop the work of this term. lead() rejoins the election by itself; after acquire(), call it again', ''],
+  [
+    'Stop the work of this term. lead() and schedule() rejoin the election by themselves; after acquire(), call it again',
+    '',
+  ],
   ['look for a blocked event loop or a Kafka outage', 'look for an overloaded machine or a Kafka outage'],
   ['it blocked the event loop, or was paused while busy,', 'it was overloaded or paused'],
   ['Use asynchronous calls or a worker thread', 'Check the load of this machine'],

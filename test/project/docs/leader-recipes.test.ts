@@ -403,7 +403,7 @@ test("the roles guide's worker is active in one replica at a time", async () => 
   const active = new Set<CoordinationClient>()
   const standby = watchedClient().client
   const running = [client, standby].map((one) => {
-    const worker = { run: async () => active.add(one), close: async () => active.delete(one) }
+    const worker = { open: async () => active.add(one), close: async () => active.delete(one) }
     return run(recipeOf('roles.md', '## Keep one active instance of a worker'), one, { worker })
   })
   await clock.advance(100_000)
