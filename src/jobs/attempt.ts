@@ -1,5 +1,7 @@
 /** Calls a job once, and judges how that attempt ended. */
 import { type CoordinationError, type ErrorCode, isCoordinationError } from '../base/errors.js'
+import { whenAborted } from '../base/linked-signal.js'
+import { isCalledWithin, trackCallback } from '../base/reentrancy.js'
 import { waitAtMost } from '../base/runtime.js'
 import { errorsIn, fieldOf } from '../base/thrown.js'
 import type { Term } from '../roles/term/term.js'
@@ -27,11 +29,19 @@ const passingCodes: ReadonlySet<ErrorCode> = new Set([
 /** Never rejects. `stop` is a signal that the job's caller holds, so the job may watch it. */
 export async function attempt(term: Term, job: () => Promise<void>, stop?: AbortSignal): Promise<Attempt> {
   const { signal } = term
+  const { run, end } = trackCallback(term, job)
+  // A job that aborts `stop` itself, to end its schedule, was not cut off.
+  let isOwnAbort = false
+  const unwatch =
+    stop &&
+    whenAborted(stop, () => {
+      isOwnAbort = isCalledWithin(term)
+    })
   try {
-    await job()
+    await run()
     // A job that knows of a signal may have returned because of it.
     if (term.isSignalKnown) signal.throwIfAborted()
-    stop?.throwIfAborted()
+    if (!isOwnAbort) stop?.throwIfAborted()
     // A send that the job has not awaited may still leave a gap.
     await waitAtMost(term.services.runtime, term.leaseMs, term.producer.sendsSettled())
     if (term.gap !== undefined) throw term.gap
@@ -44,6 +54,9 @@ export async function attempt(term: Term, job: () => Promise<void>, stop?: Abort
     if (!signal.aborted) return { ending: mayPass(error) ? 'stalled' : 'failed', error }
     if (gap !== undefined && signal.reason === gap) return { ending: mayPass(gap.cause) ? 'stalled' : 'failed', error }
     return { ending: signal.reason === term.ended && isInDoubt(term.ended, error) ? 'stalled' : 'cut-off', error }
+  } finally {
+    end()
+    unwatch?.()
   }
 }
 

@@ -1,6 +1,6 @@
 /** A run that may have stopped at its signal is interrupted, and a run that cannot have is done. */
 import { describe, expect, test } from 'vitest'
-import type { Leadership, ScheduleOptions } from '../../src/index.js'
+import type { CoordinationClient, Leadership, ScheduleOptions } from '../../src/index.js'
 import { clock, failure, newClient, pause, record } from '../support/memory.js'
 import { advanceTo, attempts, replica, useNight, warnings } from './nightly.js'
 
@@ -82,6 +82,52 @@ test("with interrupted: 'skip', a job that stops is listed as interrupted, and i
   expect(await deploy(stopsEarly, { interrupted: 'skip' })).toMatchObject({ calls: 41, attempts: ['interrupted 1'] })
 })
 
+describe('a job that leaves leadership.signal alone', () => {
+  type Means = { client: CoordinationClient; stop: AbortController; bill: Parameters<Billing>[1] }
+
+  /** The first replica is stopped by `end`, 4 s into a run of 10 s. */
+  async function stopped(job: (means: Means) => Promise<unknown>, end: (means: Means) => unknown) {
+    const { billed, bill } = ledger()
+    const start = (id: string): Means => {
+      const stop = new AbortController()
+      const { client } = replica(id, async () => void (await job({ client, stop, bill })), { signal: stop.signal })
+      return { client, stop, bill }
+    }
+    const first = start('a')
+    await advanceTo(1)
+    start('b')
+    await advanceTo(4.05)
+    void end(first)
+    await advanceTo(60)
+    return { customers: new Set(billed).size, attempts: await attempts() }
+  }
+  const close = ({ client }: Means) => client.close()
+
+  test.each<[string, Parameters<typeof stopped>[0], Parameters<typeof stopped>[1]]>([
+    ['the option signal', ({ bill, stop }) => billUntil(bill, () => stop.signal.aborted), ({ stop }) => stop.abort()],
+    ['isLeading', ({ bill, client }) => billUntil(bill, () => !client.isLeading('billing')), close],
+    [
+      'the signal of a lock',
+      ({ bill, client }) => client.lead('lock', (lock) => stopsEarly(lock, bill).then(() => 1)),
+      close,
+    ],
+  ])('is repeated if it stops at %s', async (_, job, end) => {
+    expect(await stopped(job, end)).toEqual({ customers: 100, attempts: ['interrupted 1', 'done 2'] })
+  })
+
+  test.each<[string, Parameters<typeof stopped>[0], Parameters<typeof stopped>[1]]>([
+    ['it aborts the option signal itself', ({ bill, stop }) => billUntil(bill).then(() => stop.abort()), () => {}],
+    ['the client closes beside an unused option signal', ({ bill }) => billUntil(bill), close],
+    [
+      'other code asks isLeading',
+      ({ bill }) => billUntil(bill),
+      ({ client }) => Promise.all([client.close(), pause(500).then(() => client.isLeading('billing'))]),
+    ],
+  ])('is done if %s', async (_, job, end) => {
+    expect(await stopped(job, end)).toEqual({ customers: 100, attempts: ['done 1'] })
+  })
+})
+
 describe('runOncePer', () => {
   const day = 86_400_000
 
@@ -113,5 +159,13 @@ describe('runOncePer', () => {
     expect(await attempts()).toEqual(['interrupted 1'])
     expect(await clock.settle(client.runOncePer(leadership, day, () => billUntil(bill)))).toBe(true)
     expect(new Set(billed).size).toBe(100)
+  })
+
+  test('is done if the job aborts that signal itself', async () => {
+    const [client, stop] = [newClient(), new AbortController()]
+    const leadership = await clock.settle(client.acquire('billing'))
+    const job = async () => stop.abort()
+    expect(await clock.settle(client.runOncePer(leadership, day, job, { signal: stop.signal }))).toBe(true)
+    expect(await attempts()).toEqual(['done 1'])
   })
 })

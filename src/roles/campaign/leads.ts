@@ -13,6 +13,7 @@ import { type LeadOptions, leaseOptionsOf } from '../../options/call-options.js'
 import { longestPauseMs } from '../../services/health.js'
 import type { ClientServices } from '../../services/services.js'
 import { type Leadership, termOf } from '../term/leadership.js'
+import { showStopToJob } from '../term/term.js'
 import type { Campaigns } from './campaigns.js'
 import { leadForEver } from './lead.js'
 import { type Worker, workOfWorker } from './worker.js'
@@ -140,6 +141,7 @@ export class Leads {
     this.#leads.add(lead)
     try {
       const value = await leading
+      if (signal.aborted) showStopToJob()
       if (failure === undefined) return value
       countThrow(failure.error, failure.leaseMs)
       throw failure.error

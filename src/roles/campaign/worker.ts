@@ -31,7 +31,7 @@ export function checkWorker(worker: unknown): void {
     throw noObjectError('work', worker, 'a function, or { start, stop }')
   for (const name of ['start', 'stop']) {
     if (typeof worker[name] === 'function') continue
-    const message = `The worker that lead() got has no function '${name}'. It needs both start and stop, as in { start: () => worker.run(), stop: () => worker.close() }`
+    const message = `The worker that lead() got has no function '${name}'. It needs both start and stop, as in { start: () => worker.open(), stop: () => worker.close() }`
     throw coordinationError('CONFIG', message, { option: `work.${name}` })
   }
 }
