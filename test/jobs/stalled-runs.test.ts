@@ -150,7 +150,7 @@ describe('a failed write that a checkpoint would pass', () => {
     )
     replica('a', async (leadership) => void (await end(fire(leadership, 'orders'))))
     await until(() => warnings.some((text) => text.includes('was interrupted')), 60_000)
-    expect(warnings).toContainEqual(expect.stringContaining('would skip its records'))
+    expect(warnings).toContainEqual(expect.stringContaining('would skip it'))
     stall.remove()
     await advanceTo(100)
     expect([await attempts(), values()]).toEqual([
