@@ -1,9 +1,15 @@
 /** What a process without a logger prints when it loses a role or data. */
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { Fleet } from '../../src/fleet/index.js'
+import { parseRole } from '../../src/format/names.js'
+import { notesPlace } from '../../src/format/notes/topic.js'
 import type { Leadership } from '../../src/index.js'
 import { diagnosticsTo } from '../../src/telemetry/diagnostics.js'
+import { MemoryCluster } from '../../src/testing/index.js'
+import { warnOfTopic } from '../../src/topics/topic-warnings.js'
 import { aborted } from '../support/aborted.js'
 import { silentLogger } from '../support/logger.js'
+import { loseMarkers } from '../support/lost-markers.js'
 import { clock, cluster, newClient, pause, until, useCluster } from '../support/memory.js'
 
 useCluster()
@@ -65,6 +71,50 @@ test.each<[string, (ending: AbortController) => unknown]>([
   expect(lines()).toEqual([])
   await clock.advance(200_000)
   expect(lines()).toHaveLength(1)
+})
+
+test('the abort of a checkpoint that Kafka has left without a marker prints', async () => {
+  const { topic, partition } = notesPlace('__coordination_state', parseRole('r'))
+  cluster.createTopic('out')
+  const first = await clock.settle(newClient().acquire('r'))
+  await clock.settle(first.note('old'))
+  loseMarkers(cluster, topic, partition)
+  await clock.settle(first.send({ topic: 'out', messages: [{ value: 'x' }] }, { note: 'new' }))
+  await clock.settle(first.resign())
+  await clock.settle(newClient().lead('r', (leadership) => leadership.lastNote()))
+  expect(printed).toEqual([expect.stringContaining('Its records may have been acknowledged')])
+})
+
+describe('a member of a fleet prints', () => {
+  async function writeTo(kafka: MemoryCluster): Promise<void> {
+    const fleet = new Fleet({ client: newClient({ kafka }), name: 'f', address: 'http://a:3000' })
+    await clock.settle(fleet.join())
+    const entity = await clock.settle(fleet.open('e'))
+    await clock.settle(entity.send({ topic: 'out', messages: [{ value: 'x' }] }))
+  }
+
+  test('a topic with one replica', async () => {
+    const three = new MemoryCluster({ runtime: clock, brokers: 3 })
+    three.createTopic('out', { replicationFactor: 1 })
+    await writeTo(three)
+    expect(printed).toEqual([expect.stringContaining("Topic 'out' has one replica")])
+  })
+
+  test("another producer's hanging transaction", async () => {
+    cluster.createTopic('out')
+    await writeTo(cluster)
+    const records = [{ key: null, value: null, headers: [], timestamp: 0n }]
+    cluster.append('out', 0, { transactional: true, producerId: 999n, producerEpoch: 0, baseSequence: 0, records })
+    await clock.advance(200_000)
+    expect(printed).toEqual([expect.stringContaining('blocks read_committed readers')])
+  })
+})
+
+test('a topic that is created with too few replicas prints', () => {
+  const [weak, other] = ['replication factor 1', 'another compression']
+  const facts = { partitions: 1, topicId: undefined, deleteRetentionMs: undefined }
+  warnOfTopic(diagnosticsTo(undefined, clock), 't', { ...facts, warnings: [other, weak], compromises: [weak] })
+  expect(printed).toEqual([weak])
 })
 
 test('a flood of one kind hides no other, and other warnings stay quiet', () => {
