@@ -80,9 +80,11 @@ describeWithKafka('send from many callers', { nodes: 1, transactionVersion: 2 },
         const { records, offset } = call
         const [first] = records
         const isAlone = records.length === 1 && first !== undefined && offset === undefined
+        // The offsets of other callers may pass an invalid call.
+        const options = call.expected === undefined ? {} : { skipIf: () => true }
         const sent = isAlone
-          ? leadership.send(first)
-          : leadership.send(records, offset === undefined ? {} : { offsets: toCommit(offset) })
+          ? leadership.send(first, options)
+          : leadership.send(records, offset === undefined ? options : { ...options, offsets: toCommit(offset) })
         call.outcome = { positions: await sent }
       } catch (error) {
         call.outcome = { error }

@@ -6,7 +6,7 @@ import { type Replica, Service } from './production-service.js'
 
 test.each([
   ['a deploy', (leader: Replica) => leader.signal('SIGTERM'), 0],
-  ['a function that returns', (leader: Replica) => leader.fail('returns'), 0],
+  ['a function that returns', (leader: Replica) => leader.fail('returns'), 1],
   ['an uncaught exception', (leader: Replica) => leader.fail('throws in a timer'), 1],
 ])('after %s, the process ends, and the standby works on', async (_, cause, code) => {
   await using broker = await startDevBroker()
