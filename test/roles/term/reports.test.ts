@@ -20,7 +20,7 @@ import { always, probedClient } from '../probed-client.js'
 
 useCluster({ topics: ['orders'] })
 
-const wayOut = String.raw`Stop the work of this term\. lead\(\) rejoins`
+const wayOut = String.raw`Stop the work of this term\. lead\(\) and schedule\(\) rejoin`
 
 async function leading(options: Partial<ClientOptions> = {}) {
   await clock.advance(1_000)

@@ -128,12 +128,14 @@ export const guardedSendCases: readonly ContractCase[] = [
       lead(client, async (scene) => {
         const { leadership, commands, audit, offset } = scene
         const year2286 = '9999999999999'
+        const skipIf = (): boolean => true
         const calls = [
           leadership.send(record(commands, 'first'), offset('1')),
-          leadership.send([record(audit, 'x'), record(commands, 'x', year2286)], offset('2')),
+          leadership.send([record(audit, 'x'), record(commands, 'x', year2286)], { ...offset('2'), skipIf }),
           leadership.send(record(commands, 'second'), offset('3')),
-          leadership.send(record(commands, 'y'), offset('4', 'm'.repeat(5_000))),
+          leadership.send(record(commands, 'y'), { ...offset('4', 'm'.repeat(5_000)), skipIf }),
           leadership.send(record(commands, 'y'), {
+            skipIf,
             offsets: {
               ...offset('5').offsets,
               topics: [{ topic: freshName('no'), partitions: [{ partition: 0, offset: 1n }] }],
