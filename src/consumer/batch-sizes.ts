@@ -12,7 +12,7 @@ const maxGrowth = 10
 /** One slow batch may only have waited for a broker. */
 const slowSinglesToWarn = 3
 
-/** What one batch holds of one topic. */
+/** The messages of one topic in one batch. */
 interface Part {
   /** The topic's size when the batch was made. */
   readonly size: number

@@ -9,7 +9,7 @@ import type { Ending } from './repeats.js'
 
 export interface Attempt {
   readonly ending: Ending
-  /** What ended the attempt, unless it is done. */
+  /** The error that ended the attempt. Absent if the attempt is done. */
   readonly error?: unknown
 }
 

@@ -51,7 +51,7 @@ export function endOf(row: RunRow, ending: Ending, endedAt: number, rules: Repea
   }
 }
 
-/** What becomes of the newest run. With `give-up`, it has waited for an attempt that the rules no longer allow. */
+/** Whether the newest run is repeated. With `give-up`, it waits for an attempt that the rules no longer allow. */
 export function fateOf(last: RunRow, now: number, rules: RepeatRules): 'over' | 'give-up' | 'repeat' {
   const { interrupted, maxAttempts, retriesBefore = 0 } = rules
   const isInterrupted = last.outcome === 'interrupted'
@@ -69,7 +69,7 @@ export function restOfPause({ retryAt = 0, endedAt = 0 }: RunRow, now: number): 
   return Math.max(0, retryAt - Math.max(now, endedAt))
 }
 
-/** What the row of the next attempt takes over. */
+/** The fields that the row of the next attempt derives from the last one. */
 export function nextAttempt({
   dueAt,
   attempt,

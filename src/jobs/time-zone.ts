@@ -12,7 +12,7 @@ const dayMs = 86_400_000
 const misleading =
   /^(?!(?:CET|EET|GMT|HST|MET|PRC|ROC|ROK|UCT|UTC|WET)$)(?:[a-z]{3}|SystemV\/.*|US\/Pacific-New|Canada\/East-Saskatchewan|[+-].*)$/i
 
-/** What people most often mean by an abbreviation. */
+/** The place that people most often mean by each abbreviation. */
 const usualPlaces: readonly (readonly [RegExp, string])[] = [
   [/^BST$/i, 'Europe/London'],
   [/^IST$/i, 'Asia/Kolkata'],

@@ -34,7 +34,7 @@ export interface ReplicationPlan {
    * warning.
    */
   readonly expected: number
-  /** What to do if the cluster refuses `least`, in place of the usual advice. */
+  /** The advice in the error if the cluster refuses `least`. It replaces the usual advice. */
   readonly remedy?: string
 }
 

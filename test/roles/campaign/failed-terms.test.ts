@@ -1,4 +1,4 @@
-/** What a term leaves behind when its function throws. */
+/** The remains of a term whose function has thrown. */
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'

@@ -52,7 +52,7 @@ export function nameOf(version: string, era: Era, stem: string): string {
 /** The longest `idMs`, and the longest ttl of the lease store. */
 export const longestMs: number = 2 ** 31 - 1
 
-/** What a release has reported while it wrote, such as terms and due times. The keys begin with the era. */
+/** The values that a release reported while it wrote, such as terms and due times. The keys begin with the era. */
 export type Facts = Readonly<Record<string, string>>
 
 export interface FrozenRelease {

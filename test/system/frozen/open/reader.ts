@@ -1,4 +1,4 @@
-/** What a test knows about one release's data, and its way to that data with today's build. */
+/** Gives a test the facts about one release's data, and access to that data with today's build. */
 import { createReadStream } from 'node:fs'
 import { importFleet } from '../../../../src/fleet/backup/import.js'
 import type { ClientOptions, CoordinationClient } from '../../../../src/index.js'
