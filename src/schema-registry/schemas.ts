@@ -10,10 +10,20 @@ export interface Schema {
   readonly avro?: AvroType
   /** Only for Protobuf. */
   readonly protobuf?: Outline
-  write(value: unknown, refusesUnknownFields?: boolean): Uint8Array
+  /** Only Avro takes the flag here, because its codecs share one `Schema`. */
+  write(value: unknown, dropsUnknownFields?: boolean): Uint8Array
   /** Reads what `writer` wrote, as a value of this schema. Both have the same format. */
   read(bytes: Buffer, writer: Schema, afterHeaderId?: Buffer): unknown
 }
+
+/** A schema as it is registered. */
+export interface SchemaFile {
+  readonly text: string
+  /** By the names that this schema gives them. Each version of a subject is one object, however it is reached. */
+  readonly references: ReadonlyMap<string, SchemaFile>
+}
+
+export const unknownFieldRemedy = "remove it, add it to the schema, or create the codec with unknownFields: 'drop'"
 
 export function formatOf({ avro, protobuf }: Schema): string {
   if (protobuf) return 'Protobuf'

@@ -30,10 +30,10 @@ const guidHeaderBytes = 17
 const fixProducer = 'Check that its producer uses this registry and its format; skip the record if it is corrupt'
 
 /** @throws `SCHEMA` */
-export function encodeValue(subject: string, schema: Schema, value: unknown, refusesUnknownFields = false): Buffer {
+export function encodeValue(subject: string, schema: Schema, value: unknown, dropsUnknownFields = false): Buffer {
   const schemaId = Number(schema.id)
   try {
-    const body = schema.write(value, refusesUnknownFields)
+    const body = schema.write(value, dropsUnknownFields)
     const bytes = Buffer.allocUnsafe(headerBytes + body.length)
     bytes.writeUInt8(0)
     bytes.writeInt32BE(schemaId, 1)

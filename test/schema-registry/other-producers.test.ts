@@ -227,19 +227,26 @@ describe('Avro', () => {
       [{ type: 'map', values: [address, avroRecord('X', {})] }, (value) => ({ k: { Address: value } }), 'a.k.Address'],
     ]
 
-    test.each(places)('warns once if it resembles a missing one, in %j', async (type, place, path) => {
-      const codec = await codecOf(withA(type))
-      for (const value of [{ other: 1 }, { zipcode: '1', zipCode: '1' }]) codec.encode({ a: place(value) })
+    test.each(places)('is dropped on request, in %j', async (type, place) => {
+      stub.register('s', withA(type))
+      const codec = await client().codec('s', { unknownFields: 'drop' })
+      expect(codec.encode({ a: place({ zipCode: '1' }) })).toEqual(codec.encode({ a: place({}) }))
       expect(warn).not.toHaveBeenCalled()
-      for (const key of ['zipCode', 'zip_code', 'zip-code']) codec.encode({ a: place({ [key]: '1' }) })
-      expect(warn.mock.calls).toEqual([
-        [{ schemaId: 1, path: `${path}.zipCode` }, expect.stringMatching(/mean zipcode/)],
-      ])
     })
 
-    test.each(places)('is refused on request, in %j', async (type, place, path) => {
-      stub.register('s', withA(type))
-      const codec = await client().codec('s', { unknownFields: 'refuse' })
+    test('is refused in what a logical type stores', async () => {
+      class Box extends avsc.types.LogicalType {
+        override _fromValue = (content: unknown): object => ({ content })
+        override _toValue = (box: { content: unknown }): unknown => box.content
+      }
+      const codec = await codecOf(withA({ ...address, logicalType: 'box' }), { avro: { logicalTypes: { box: Box } } })
+      codec.encode({ a: { content: { zipcode: '1' } } })
+      expect(() => codec.encode({ a: { content: { town: 'L' } } })).toThrow('a.town is not a field of Address')
+    })
+
+    test.each(places)('is refused, in %j', async (type, place, path) => {
+      const codec = await codecOf(withA(type))
+      expect(() => codec.encode({ a: place({ zip_code: '1' }) })).toThrow(/mean zipcode.*unknownFields: 'drop'/)
       codec.encode({ a: place({ zipcode: '1', other: undefined }) })
       for (const key of ['other', 'constructor']) {
         const refusal = { code: 'SCHEMA', subject: 's', path: `${path}.${key}` }
@@ -298,13 +305,7 @@ describe('JSON', () => {
 
   const text = '{"s":"\\" 9007199254740993 bigint0:1","a":[1,0.12345678901234568,{"id":-9007199254740993}]}'
 
-  test('an integer beyond 2^53 is rounded with one warning', async () => {
-    const codec = await codecOf({}, {}, 'JSON')
-    for (const body of ['1e300', text, text]) expect(await codec.decode(framed(1, body))).toEqual(JSON.parse(body))
-    expect(warn.mock.calls).toEqual([[{ schemaId: 1, path: 'a.2.id' }, expect.stringContaining('jsonBigInts')]])
-  })
-
-  test('with jsonBigInts it is a bigint in both directions', async () => {
+  test('with jsonBigInts an integer beyond 2^53 is a bigint in both directions', async () => {
     const codec = await codecOf({}, { jsonBigInts: true }, 'JSON')
     const value = await codec.decode(framed(1, text))
     expect(value).toEqual({ ...JSON.parse(text), a: [1, 0.12345678901234568, { id: -9007199254740993n }] })
@@ -379,10 +380,10 @@ describe('the registry', () => {
 describe('a rule', () => {
   const encrypt = { name: 'secret', kind: 'TRANSFORM', type: 'ENCRYPT', mode: 'WRITEREAD', tags: ['PII'] }
   const record = framed(1, '\x02x')
-  function codecWith(ruleSet: object, metadata?: object): Promise<RegistryCodec<unknown>> {
+  function codecWith(ruleSet: object, metadata?: object, options = {}): Promise<RegistryCodec<unknown>> {
     const schema = avroRecord('O', {}, { name: 'a', type: 'string', 'confluent:tags': ['PII'] })
     stub.register('s', schema, undefined, undefined, { ruleSet, metadata })
-    return client().codec('s')
+    return client().codec('s', options)
   }
 
   test.each([
@@ -394,6 +395,32 @@ describe('a rule', () => {
     expect(await codec.decode(record)).toEqual({ a: 'x' })
   })
 
+  const mask = { ...encrypt, name: 'mask', type: 'CEL_FIELD', mode: 'WRITE' }
+
+  test.each([
+    {},
+    { kind: undefined, mode: undefined },
+    { tags: [] },
+    { type: 'CEL', tags: ['UNUSED'] },
+    { type: 'OWN' },
+  ])('that changes values stops writing, until the code applies it: %j', async (change) => {
+    const ruleSet = { domainRules: [{ ...mask, ...change }] }
+    const codec = await codecWith(ruleSet)
+    const refusal = { code: 'UNSUPPORTED', message: expect.stringContaining('appliedRules: ["mask"]') }
+    expect(() => codec.encode({ a: 'x' })).toThrow(expect.objectContaining(refusal))
+    expect(await codec.decode(record)).toEqual({ a: 'x' })
+    expect((await client().codec('s', { appliedRules: ['mask'] })).encode({ a: 'x' })).toEqual(record)
+    expect(warn).not.toHaveBeenCalled()
+  })
+
+  test.each([
+    [{ ...mask, name: 'new' }, '["mask","secret","new"]'],
+    [encrypt, 'would write plain text'],
+  ])('that the code applies does not excuse %j', async (other, words) => {
+    const codec = await codecWith({ domainRules: [mask, other] }, undefined, { appliedRules: ['mask', 'secret'] })
+    expect(() => codec.encode({ a: 'x' })).toThrow(words)
+  })
+
   test('that encrypts the payload stops both', async () => {
     const codec = await codecWith({ encodingRules: [{ ...encrypt, type: 'ENCRYPT_PAYLOAD', tags: undefined }] })
     expect(() => codec.encode({ a: 'x' })).toThrow('would write plain text')
@@ -403,7 +430,8 @@ describe('a rule', () => {
   test.each([
     [{ disabled: true }, 0],
     [{ tags: ['UNUSED'] }, 0],
-    [{ type: 'CEL_FIELD' }, 1],
+    [{ type: 'CEL_FIELD', mode: 'READ' }, 0],
+    [{ type: 'CEL_FIELD', kind: 'CONDITION' }, 1],
   ])('with %j lets values be written, with %i warnings', async (change, warnings) => {
     const codec = await codecWith({ domainRules: [{ ...encrypt, ...change }] })
     expect([codec.encode({ a: 'x' }), codec.encode({ a: 'x' })]).toEqual([record, record])

@@ -1,69 +1,86 @@
-/** Finds the fields of a value that its Avro schema lacks. avsc drops them without a word. */
+/** Finds the fields of a value that its Avro schema lacks. avsc drops them without a word. Pure. */
 
-import { groupBy } from '../../base/maps.js'
 import { isObject } from '../../base/option-checks.js'
+import { Misfit, unknownFieldRemedy } from '../schemas.js'
 import { type AvroField, type AvroType, isWrapped } from './avsc.js'
 
-/** `meant` is a missing field of `record` whose name differs only in case, `_` or `-`. */
-type Found = (path: readonly string[], record: AvroType, meant: string | undefined) => void
+/** Passes over what does not fit the type, for avsc to refuse. */
+type Finder = (value: unknown) => Misfit | undefined
 
-/** What a search needs of a record type. It runs for each value that is written, so this is computed once. */
-interface RecordLayout {
-  readonly names: ReadonlySet<string>
-  readonly namesByFolded: ReadonlyMap<string, readonly string[]>
-  /** The fields that may hold a record. */
-  readonly nested: readonly AvroField[]
-}
+/** By a record's fields, which a variant of the type shares with it. A record may contain itself. */
+type Finders = Map<readonly AvroField[], Finder>
 
-/** By a record's fields, which a variant of the type shares with it. */
-const layouts = new WeakMap<readonly AvroField[], RecordLayout>()
-
-/** Passes over what does not fit, and over logical types, whose values have a shape of the user's. */
-export function findUnknownFields(root: AvroType, whole: unknown, found: Found): void {
-  const path: (string | number)[] = []
-  const enter = (step: string | number, type: AvroType | undefined, value: unknown): void => {
-    if (typeof value !== 'object' || value === null) return
-    path.push(step)
-    visit(type, value)
-    path.pop()
-  }
-  const visitRecord = (
-    type: AvroType,
-    { names, namesByFolded, nested }: RecordLayout,
-    value: Record<string, unknown>,
-  ) => {
-    for (const key of Object.keys(value)) {
-      if (names.has(key) || value[key] === undefined) continue
-      const meant = namesByFolded.get(folded(key))?.find((name) => value[name] === undefined)
-      found([...path.map(String), key], type, meant)
+/** Undefined if `type` holds no record. */
+export function unknownFieldFinderOf(type: AvroType, known: Finders = new Map()): Finder | undefined {
+  const { types, fields, itemsType, valuesType, underlyingType } = type
+  if (fields) return known.get(fields) ?? finderOfRecord(type, fields, known)
+  if (types) return finderOfUnion(type, types, known)
+  const part = underlyingType ?? itemsType ?? valuesType
+  const find = part && unknownFieldFinderOf(part, known)
+  if (find === undefined) return undefined
+  if (underlyingType) return (value) => find(storedValueOf(type, value))
+  if (itemsType) {
+    return (value) => {
+      if (!Array.isArray(value)) return undefined
+      for (let index = 0; index < value.length; index++) {
+        const unknown = find(value[index])
+        if (unknown) return unknown.within(String(index))
+      }
+      return undefined
     }
-    for (const field of nested) enter(field.name, field.type, value[field.name])
   }
-  const visit = (type: AvroType | undefined, value: unknown): void => {
-    if (type === undefined) return
-    const { types, fields, itemsType, valuesType } = type
-    if (types && !isWrapped(type)) visit(types[type._getIndex(value) ?? -1], value)
-    else if (itemsType && Array.isArray(value)) for (const [at, item] of value.entries()) enter(at, itemsType, item)
-    else if (!isObject(value)) return
-    else if (valuesType) for (const key of Object.keys(value)) enter(key, valuesType, value[key])
-    else if (types) for (const branch of types) enter(branch.branchName, branch, value[branch.branchName])
-    else if (fields) visitRecord(type, layoutOf(fields), value)
+  return (value) => {
+    if (!isObject(value)) return undefined
+    for (const key of Object.keys(value)) {
+      const unknown = find(value[key])
+      if (unknown) return unknown.within(key)
+    }
+    return undefined
   }
-  visit(root, whole)
 }
 
-function layoutOf(fields: readonly AvroField[]): RecordLayout {
-  const known = layouts.get(fields)
-  if (known) return known
+function finderOfRecord(type: AvroType, fields: readonly AvroField[], known: Finders): Finder {
   const names = new Set(fields.map(({ name }) => name))
-  const namesByFolded = groupBy(names, folded)
-  const layout = { names, namesByFolded, nested: fields.filter(({ type }) => mayHoldRecord(type)) }
-  layouts.set(fields, layout)
-  return layout
+  const parts: { readonly name: string; readonly find: Finder }[] = []
+  const finder: Finder = (value) => {
+    if (!isObject(value)) return undefined
+    for (const key of Object.keys(value)) {
+      if (names.has(key) || value[key] === undefined || typeof value[key] === 'function') continue
+      const meant = [...names].find((name) => folded(name) === folded(key) && value[name] === undefined)
+      const hint = meant === undefined ? '' : ` (did you mean ${meant}?)`
+      return new Misfit([key], `is not a field of ${type.name}${hint}; ${unknownFieldRemedy}`)
+    }
+    for (const { name, find } of parts) {
+      const unknown = find(value[name])
+      if (unknown) return unknown.within(name)
+    }
+    return undefined
+  }
+  known.set(fields, finder)
+  for (const { name, type } of fields) {
+    const find = unknownFieldFinderOf(type, known)
+    if (find) parts.push({ name, find })
+  }
+  return finder
 }
 
-function mayHoldRecord({ fields, types, itemsType, valuesType }: AvroType): boolean {
-  return fields !== undefined || (types ?? [itemsType ?? valuesType]).some((part) => part && mayHoldRecord(part))
+function finderOfUnion(union: AvroType, types: readonly AvroType[], known: Finders): Finder | undefined {
+  const branches = types.map((branch) => ({ name: branch.branchName, find: unknownFieldFinderOf(branch, known) }))
+  if (!branches.some(({ find }) => find)) return undefined
+  if (!isWrapped(union)) return (value) => branches[union._getIndex(value) ?? -1]?.find?.(value)
+  return (value) => {
+    const branch = branches.find(({ name }) => Object.hasOwn(Object(value), name))
+    return branch?.find?.(Object(value)[branch.name])?.within(branch.name)
+  }
+}
+
+/** The user's conversion throws for a value that does not fit. */
+function storedValueOf(logical: AvroType, value: unknown): unknown {
+  try {
+    return logical._toValue(value)
+  } catch {
+    return undefined
+  }
 }
 
 /** `_x2d_` is an escaped hyphen. */

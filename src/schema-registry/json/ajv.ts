@@ -4,16 +4,27 @@ export interface AjvError {
   /** A JSON pointer. Ajv 7 calls it `dataPath`. */
   readonly instancePath?: string
   readonly dataPath?: string
+  readonly keyword: string
   readonly message?: string
   readonly params: Readonly<Record<string, unknown>>
 }
 
-export interface Validate {
+/** Undefined for a valid value. */
+export type Validate = (value: unknown) => readonly AjvError[] | undefined
+
+export interface CompiledJson {
+  readonly read: Validate
+  readonly write: Validate
+}
+
+interface AjvValidate {
   (value: unknown): boolean
   readonly errors?: readonly AjvError[] | null
 }
 
 export interface Ajv {
+  /** `schemaId` is `id` in the Ajv for draft 04. */
+  readonly opts: { readonly schemaId?: string }
   /** By `$id`. */
   readonly refs: object
   /** By key. */
@@ -21,6 +32,7 @@ export interface Ajv {
   addSchema(schema: unknown, key?: string): unknown
   removeSchema(id: string): unknown
   addKeyword(definition: object): unknown
+  getKeyword(keyword: string): unknown
   removeKeyword(keyword: string): unknown
-  compile(schema: unknown): Validate
+  compile(schema: unknown): AjvValidate
 }

@@ -1,9 +1,11 @@
 /** Makes Ajv compile JSON Schemas as registries store them. */
 
-import { isObject } from '../../base/option-checks.js'
 import { ajvOfPackage } from '../engines.js'
-import type { Ajv, Validate } from './ajv.js'
+import type { SchemaFile } from '../schemas.js'
+import type { Ajv, CompiledJson, Validate } from './ajv.js'
 import { asDraft7, withJavaScriptPatterns } from './drafts.js'
+import { linked } from './references.js'
+import { withUnevaluated } from './unevaluated.js'
 
 interface JsonOptions {
   readonly ajvInstance?: Ajv
@@ -14,50 +16,38 @@ interface JsonOptions {
 /** Registries take keywords, formats and drafts that Ajv does not know, and have checked the schema already. */
 const lenient = { strict: false, validateSchema: false, logger: false } as const
 
-export interface CompiledJson {
-  readonly read: Validate
-  readonly write: Validate
-}
-
-/** `references` are by name. A user's Ajv has its own draft and keywords, so only patterns are rewritten for it. */
+/**
+ * `files` are `main` and all that it refers to. A user's Ajv has its own draft and keywords, so only patterns are
+ * rewritten for it.
+ */
 export async function compileJson(
-  root: unknown,
-  references: ReadonlyMap<string, unknown>,
+  main: SchemaFile,
+  files: readonly SchemaFile[],
   options: JsonOptions,
 ): Promise<CompiledJson> {
+  const root: unknown = JSON.parse(main.text)
   const ajv = options.ajvInstance ?? (await newAjv(options))
   const compileFor = (use: keyof CompiledJson): Validate =>
-    compileWith(ajv, root, references, (schema) =>
+    compileWith(ajv, main, (schema) =>
       withJavaScriptPatterns(options.ajvInstance ? schema : asDraft7(schema, root, use)),
     )
   const read = compileFor('read')
   const isOneCheck = options.ajvInstance !== undefined || Object(root).$schema !== undefined
-  return { read, write: isOneCheck ? read : compileFor('write') }
+  const compiled = { read, write: isOneCheck ? read : compileFor('write') }
+  return ajv.getKeyword('unevaluatedProperties') ? compiled : withUnevaluated(compiled, main, files)
 }
 
-function compileWith(
-  ajv: Ajv,
-  root: unknown,
-  references: ReadonlyMap<string, unknown>,
-  prepare: (schema: unknown) => unknown,
-): Validate {
+function compileWith(ajv: Ajv, main: SchemaFile, prepare: (schema: unknown) => unknown): Validate {
   const known = (): string[] => Object.keys({ ...ajv.refs, ...ajv.schemas })
   const before = new Set(known())
   try {
-    const main = prepare(root)
-    // A registry resolves `$ref` by the name of a reference, and Ajv by `$id`, relative to that of the referrer.
-    const named = [...references].map(([name, given]) => {
-      const schema = prepare(given)
-      return { name, schema: { $id: name, ...(isObject(schema) ? schema : { allOf: [schema] }) } }
-    })
-    for (const { schema } of named) if (!known().includes(schema.$id)) ajv.addSchema(schema)
-    const bases = [main, ...named.map(({ schema }) => schema)].map((schema) => String(Object(schema).$id))
-    for (const { name, schema } of named) {
-      const resolved = bases.filter((base) => URL.canParse(name, base)).map((base) => new URL(name, base).href)
-      for (const key of [name, ...resolved])
-        if (!bases.includes(key) && !known().includes(key)) ajv.addSchema(schema, key)
-    }
-    return ajv.compile(main)
+    const { root, others } =
+      main.references.size > 0
+        ? linked(main, prepare, ajv.opts.schemaId)
+        : { root: prepare(JSON.parse(main.text)), others: [] }
+    for (const schema of others) ajv.addSchema(schema)
+    const validate = ajv.compile(root)
+    return (value) => (validate(value) ? undefined : (validate.errors ?? []))
   } finally {
     // Ajv keeps each schema under its `$id`, and would refuse the next version of it.
     for (const id of known()) if (!before.has(id)) ajv.removeSchema(id)

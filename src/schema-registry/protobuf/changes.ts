@@ -12,29 +12,63 @@ type Fields = Record<string, unknown>
 
 const lostKey = 'is a key that the map would not keep'
 
-/** Names the first part of `given` that `back` does not hold. */
-export function changeOf(given: unknown, back: unknown): Misfit | undefined {
+/** The names under which generated code keeps a message's type, and the fields of a newer schema. */
+const generatedKeys = new Set(['$typeName', '$type', '$unknown', '$unknowns', '_unknownFields'])
+
+/** A property of a message that did not come back. `steps` lead to `holder`. */
+export interface LostKey {
+  readonly steps: readonly string[]
+  readonly key: string
+  readonly holder: Fields
+}
+
+/** One comparison, while it runs. */
+interface Walk {
+  /** The steps to the part that is being compared. */
+  readonly steps: string[]
+  /** Collects what has been found so far. */
+  readonly lost: LostKey[]
+}
+
+/** `change` names the first part of `given` that `back` holds as something else. */
+export function compare(
+  given: unknown,
+  back: unknown,
+): { readonly change: Misfit | undefined; readonly lost: readonly LostKey[] } {
+  const walk: Walk = { steps: [], lost: [] }
+  return { change: changeOf(given, back, walk), lost: walk.lost }
+}
+
+function changeAt(step: string | number, given: unknown, back: unknown, walk: Walk): Misfit | undefined {
+  if (given === back) return undefined
+  walk.steps.push(String(step))
+  const change = changeOf(given, back, walk)
+  walk.steps.pop()
+  return change
+}
+
+function changeOf(given: unknown, back: unknown, walk: Walk): Misfit | undefined {
   if (given === back) return undefined
   if (typeof given !== 'object' || given === null) return isSameScalar(given, back) ? undefined : changed(given, back)
-  if (Array.isArray(back) || isBytes(back)) return changeOfList(given, back)
+  if (Array.isArray(back) || isBytes(back)) return changeOfList(given, back, walk)
   if (isLong(given) && (isLong(back) || !isObject(back))) {
     return isSameLong(given, back) ? undefined : changed(given, back)
   }
   if (isDate(given)) return given.getTime() === timeOf(back) ? undefined : changed(given, back)
   if (isBytes(given) && typeof back === 'string' && isSameText(back, given)) return undefined
   if (!isObject(back)) return changed(given, back)
-  if (!(Symbol.iterator in given)) return changeOfFields(given as Fields, fieldsOf(back))
-  if (given instanceof Map) return changeOfFields(Object.fromEntries(given), fieldsOf(back), true)
+  if (!(Symbol.iterator in given)) return changeOfFields(given as Fields, fieldsOf(back), walk)
+  if (given instanceof Map) return changeOfFields(Object.fromEntries(given), fieldsOf(back), walk, true)
   return itemsOf(given)?.length === 0 ? undefined : changed(given, back)
 }
 
-function changeOfList(given: object, back: readonly unknown[] | Uint8Array): Misfit | undefined {
+function changeOfList(given: object, back: readonly unknown[] | Uint8Array, walk: Walk): Misfit | undefined {
   if (isBytes(given) && isBytes(back) && Buffer.compare(given, back) === 0) return undefined
   const items = itemsOf(given)
   if (items?.length !== back.length) return changed(given, back)
   for (let index = 0; index < items.length; index++) {
     const [item, itemBack] = [items[index], back[index]]
-    const change = item == null && itemBack != null ? changed(item, itemBack) : changeOf(item, itemBack)
+    const change = item == null && itemBack != null ? changed(item, itemBack) : changeAt(index, item, itemBack, walk)
     if (change) return change.within(String(index))
   }
   return undefined
@@ -54,37 +88,40 @@ function fieldsOf(back: Fields): Fields {
   return back instanceof Map ? Object.fromEntries(back) : back
 }
 
-function changeOfFields(given: Fields, back: Fields, isMap = false): Misfit | undefined {
+function changeOfFields(given: Fields, back: Fields, walk: Walk, isMap = false): Misfit | undefined {
   for (const key of Object.keys(given)) {
     const [field, fieldBack] = [given[key], back[key]]
     if (field === fieldBack) continue
     const isKept = key in Object.prototype ? Object.hasOwn(back, key) : key in back && typeof fieldBack !== 'function'
     const change = isKept
-      ? (changeOf(field, fieldBack) ?? changeOfSign(field, back, key))
-      : changeOfLostKey(key, field, back, isMap)
+      ? (changeAt(key, field, fieldBack, walk) ?? changeOfSign(field, back, key))
+      : changeOfLostKey(key, given, back, walk, isMap)
     if (change) return change.within(key)
   }
   // ts-proto writes a missing double as NaN, and protobufjs passes over the getters of a class.
   if (hasOwnFields(given) && !isUnnamed(back)) return undefined
   for (const key in back) {
     if (Object.hasOwn(given, key) || typeof given[key] === 'function') continue
-    const change = changeOf(given[key], back[key])
+    const change = changeAt(key, given[key], back[key], walk)
     if (change) return change.within(key)
   }
   return undefined
 }
 
-/** A message drops a property that it does not declare, as the manual says. A map or a well-known type must not. */
-function changeOfLostKey(key: string, field: unknown, back: Fields, isMap: boolean): Misfit | undefined {
-  if (field === undefined || typeof field === 'function') return undefined
+/** A map or a well-known type must keep each key, also where unknown fields may be dropped. */
+function changeOfLostKey(key: string, given: Fields, back: Fields, walk: Walk, isMap: boolean): Misfit | undefined {
+  const field = given[key]
+  if (field === undefined || typeof field === 'function' || (generatedKeys.has(key) && !isMap)) return undefined
   const wellKnown = wellKnownNameOf(back)
   if (wellKnown !== undefined)
     return new Misfit([], `is not a field of ${wellKnown}; build that message from its fields`)
-  if (!isUnnamed(back)) return undefined
-  const otherForm = otherFormsOf(key).find((form) => Object.hasOwn(back, form))
-  if (otherForm !== undefined) return changeOf(field, back[otherForm])
-  const isOfMap = isMap || [key, ...Object.keys(back)].some((name) => onlyMapKeys.test(name))
-  return isOfMap ? new Misfit([], lostKey) : undefined
+  if (isUnnamed(back)) {
+    const otherForm = otherFormsOf(key).find((form) => Object.hasOwn(back, form))
+    if (otherForm !== undefined) return changeAt(key, field, back[otherForm], walk)
+    if (isMap || [key, ...Object.keys(back)].some((name) => onlyMapKeys.test(name))) return new Misfit([], lostKey)
+  }
+  walk.lost.push({ steps: [...walk.steps], key, holder: given })
+  return undefined
 }
 
 /** No field has such a name. With the flag `u`, `\p{Cs}` matches only half of a surrogate pair. */

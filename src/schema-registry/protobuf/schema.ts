@@ -4,12 +4,13 @@ import { coordinationError, thrownMessage } from '../../base/errors.js'
 import { isObject } from '../../base/option-checks.js'
 import { passes } from '../../base/passes.js'
 import { formatOf, kindOf, Misfit, type Schema } from '../schemas.js'
-import { changeOf } from './changes.js'
+import { compare } from './changes.js'
 import { culpritOf } from './culprit.js'
 import { indexesByName, messageAt } from './indexes.js'
 import type { Outline } from './outline.js'
 import { Proofs } from './proofs.js'
 import type { NamedType } from './types.js'
+import { unknownFieldOf } from './unknown-fields.js'
 import { indexBytes, splitIndexes, walkFields } from './wire.js'
 
 const maxNamesShown = 20
@@ -28,18 +29,23 @@ export function missingTypeError(id: Schema['id']): Error {
 }
 
 /** @throws `CONFIG` if `registered` lacks the message. */
-export function protobufSchema(subject: string, registered: Schema, { name, type }: NamedType): Schema {
+export function protobufSchema(
+  subject: string,
+  registered: Schema,
+  { name, type }: NamedType,
+  dropsUnknownFields = false,
+): Schema {
   const { id, protobuf } = registered
   if (protobuf === undefined) {
     const message = `Schema ${id} of '${subject}' is ${formatOf(registered)}; leave out the option protobuf, or name another subject`
     throw coordinationError('CONFIG', message, { option: 'protobuf' })
   }
   const prefix = indexBytes(indexesOf(name, protobuf, `Schema ${id} of '${subject}'`))
-  const proofs = new Proofs((value) => passes(() => unchangedBytes(type, value)))
+  const proofs = new Proofs((value) => passes(() => unchangedBytes(type, value, dropsUnknownFields)))
   return {
     id,
     protobuf,
-    write: (value) => Buffer.concat([prefix, bytesOf({ name, type }, proofs, value)]),
+    write: (value) => Buffer.concat([prefix, bytesOf({ name, type }, proofs, value, dropsUnknownFields)]),
     read(bytes, writer, afterHeaderId) {
       const { written, body } = messageOfRecord(writer.protobuf ?? protobuf, bytes, afterHeaderId)
       if (written !== name) throw new Misfit([], `is the message ${written}, wanted ${name}`, true)
@@ -104,7 +110,7 @@ function indexesOf(name: string, file: Outline, schemaName: string): readonly nu
   throw coordinationError('CONFIG', message, { option: 'messageName' })
 }
 
-function bytesOf({ name, type }: NamedType, proofs: Proofs, value: unknown): Uint8Array {
+function bytesOf({ name, type }: NamedType, proofs: Proofs, value: unknown, dropsUnknownFields: boolean): Uint8Array {
   if (!isObject(value)) throw new Misfit([], `is ${kindOf(value)}, wanted the message ${name}`)
   const told = value.$typeName ?? (typeof value.$type === 'string' ? value.$type : Object(value.$type).fullName)
   if (typeof told === 'string' && told.replace(/^\./, '') !== name) {
@@ -113,7 +119,7 @@ function bytesOf({ name, type }: NamedType, proofs: Proofs, value: unknown): Uin
   checkFields(type, value)
   try {
     if (proofs.covers(value)) return finished(type.encode(value))
-    const bytes = unchangedBytes(type, value)
+    const bytes = unchangedBytes(type, value, dropsUnknownFields)
     proofs.add(value)
     return bytes
   } catch (error) {
@@ -123,12 +129,18 @@ function bytesOf({ name, type }: NamedType, proofs: Proofs, value: unknown): Uin
   }
 }
 
-function unchangedBytes(type: NamedType['type'], value: unknown): Uint8Array {
+function unchangedBytes(type: NamedType['type'], value: unknown, dropsUnknownFields: boolean): Uint8Array {
   const { bytes, back } = roundTrip(type, value)
-  const change = isObject(back) ? changeOf(value, back) : undefined
+  if (!isObject(back)) return bytes
+  const { change, lost } = compare(value, back)
   // If `encode` does not take what `decode` gives, the two use different forms, which cannot be compared.
   if (change && passes(() => type.encode(back))) throw change
-  return bytes
+  if (dropsUnknownFields || lost.length === 0) return bytes
+  // A user's `encode` may write into the same buffer each time.
+  const kept = Buffer.from(bytes)
+  const unknown = unknownFieldOf(value, lost, (variant) => finished(type.encode(variant)))
+  if (unknown) throw unknown
+  return kept
 }
 
 function roundTrip(type: NamedType['type'], value: unknown): { readonly bytes: Uint8Array; readonly back?: unknown } {

@@ -57,7 +57,7 @@ test.each([
   [{ protobuf: OrderSchema }, 'CONFIG', 'toBinary and fromBinary'],
   [{ messageName: 'shop.Order' }, 'CONFIG', 'protobuf is missing'],
   [{ protobuf: raw, messageName: 'Order' }, 'CONFIG', 'shop.Order, shop.Order.Gift, shop.Order.Line, shop.Refund)'],
-  [{ protobuf: shop.Order, unknownFields: 'refuse' }, 'CONFIG', 'unknownFields'],
+  [{ protobuf: shop.Order, appliedRules: 'mask' }, 'CONFIG', 'appliedRules'],
 ])('wrong options %# are refused', async (options, code, words) => {
   await expect(stub.client().codec('orders', options as never)).rejects.toMatchObject(failure(code, words))
 })

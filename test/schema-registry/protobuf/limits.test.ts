@@ -1,10 +1,10 @@
 /** Values at and past the limits of each Protobuf type. A codec gives the same value back, or refuses it with its path. */
 import { readFileSync } from 'node:fs'
-import { fromBinary, fromJson, type JsonValue, toBinary, toJson } from '@bufbuild/protobuf'
+import { create, fromBinary, fromJson, type JsonValue, toBinary, toJson } from '@bufbuild/protobuf'
 import fc from 'fast-check'
 import protobuf from 'protobufjs'
 import { describe, expect, test, vi } from 'vitest'
-import type { ProtobufOptions } from '../../../src/schema-registry/index.js'
+import type { CodecOptions, ProtobufOptions } from '../../../src/schema-registry/index.js'
 import { outlineOf } from '../../../src/schema-registry/protobuf/outline.js'
 import { protobufSchema, untypedSchema } from '../../../src/schema-registry/protobuf/schema.js'
 import type { Schema } from '../../../src/schema-registry/schemas.js'
@@ -24,7 +24,7 @@ const libraries = [
   { library: '@bufbuild/protobuf', family: 'buf', options: ofBuf(AllSchema) },
 ] as const
 
-async function codecOf(options: ProtobufOptions<unknown>) {
+async function codecOf(options: CodecOptions & ProtobufOptions<unknown>) {
   const stub = await StubRegistry.start()
   registerProto(stub, 'all', readFileSync(file, 'utf8'))
   return stub.client().codec('all', options)
@@ -139,13 +139,18 @@ const cases: readonly Case[] = [
   [{ wrapped: -1 }, 'wrapped', 'ts-proto', 'buf'],
   [{ any: { '@type': 'limits.All' } }, 'any.@type', 'protobufjs', 'buf'],
   [{ children: [{ int32: 1 }, { uint32: -1 }] }, 'children.1.uint32', 'protobufjs', 'buf'],
-  [
-    { children: [{ int32: 1, undeclared: 1 }], toString: 'a', 'x-y': 1 },
-    { children: [{ int32: 1 }] },
-    'protobufjs',
-    'buf',
-  ],
-  [{ int32: 1, undeclared: 1 }, { int32: 1 }],
+  [{ children: [{ int32: 1 }, { int32: 1, undeclared: 1 }] }, 'children.1.undeclared', 'protobufjs', 'buf'],
+  [{ children: [{ ...tsProto.All.create(), undeclared: 1 }] }, 'children.0.undeclared', 'ts-proto'],
+  ...[1, 0, '', false, null, [], {}, 'int32'].map((undeclared): Case => [{ int32: 1, undeclared }, 'undeclared']),
+  [{ toString: 'a' }, 'toString'],
+  [{ by_name: { a: 1 } }, 'by_name'],
+  [{ text: 'a' }, 'text', 'buf'],
+  [{ choice: { case: 'count', value: 1, undeclared: 1 } }, 'choice.undeclared', 'buf'],
+  [{ duration: { seconds: 1, nanos: 0, minutes: 1 } }, 'duration.minutes'],
+  [{ int32: 1, undeclared: undefined, method: () => 1 }, { int32: 1 }],
+  [{ $typeName: 'limits.All', $type: 'limits.All', $unknown: [], _unknownFields: {} }, {}, 'protobufjs', 'ts-proto'],
+  [{ ...create(AllSchema), $unknown: [], choice: { case: undefined } }, {}, 'buf'],
+  [{ text: 'a', choice: 'text', at: null }, { text: 'a' }, 'protobufjs'],
 ]
 
 describe.each(libraries)('$library', ({ family, options }) => {
@@ -228,12 +233,14 @@ describe.each(libraries)('$library', ({ family, options }) => {
     }
   })
 
-  test('a property that the message does not declare may lead back to the value', async () => {
-    const codec = await codecOf(options)
+  test('a property that the message does not declare is dropped on request, also if it leads back to the value', async () => {
+    const codec = await codecOf({ ...options, unknownFields: 'drop' })
     const children: object[] = []
     const parent = whole({ children })
     for (const int32 of [1, 2, 3]) children.push(whole({ int32, parent, siblings: children }))
+    const refusing = await codecOf(options)
     for (const _ of [1, 2]) {
+      expect(outcomeOf(() => refusing.encode(parent))).toBe('refused at children.0.parent')
       expect(outcomeOf(() => codec.encode(parent))).toEqual({ children: [{ int32: 1 }, { int32: 2 }, { int32: 3 }] })
     }
   })
@@ -318,6 +325,28 @@ test('the `decode` of the user may give another form than `encode` takes', async
   })
   expect(outcomeOf(() => toObject.encode(reflected.decode(bytes)))).toEqual(json)
   expect(outcomeOf(() => toObject.encode({ uint64: -1 }))).toBe('refused at uint64')
+})
+
+test("an unknown field is told from one that the user's `decode` leaves out or spells differently", async () => {
+  const codec = await codecOf({
+    messageName,
+    protobuf: {
+      encode: (value: JsonValue) => toBinary(AllSchema, fromJson(AllSchema, value, { ignoreUnknownFields: true })),
+      decode: (body) => toJson(AllSchema, fromBinary(AllSchema, body)),
+    },
+  })
+  expect(outcomeOf(() => codec.encode({ by_name: { a: 1 }, bool: false, at: null }))).toEqual({ byName: { a: 1 } })
+  expect(outcomeOf(() => codec.encode({ children: [{ bool: false, boll: false }] }))).toBe('refused at children.0.boll')
+})
+
+test('an unknown field is refused in a value of a map', async () => {
+  const schema = 'syntax = "proto3"; message M { map<string, M> parts = 1; optional int32 n = 2; }'
+  const stub = await StubRegistry.start()
+  registerProto(stub, 'm', schema)
+  const type = protobuf.parse(schema).root.lookupType('M')
+  const codec = await stub.client().codec<object>('m', { protobuf: type })
+  codec.encode({ parts: { a: type.toObject(type.create({ n: 0 }), { oneofs: true }) } })
+  expect(() => codec.encode({ parts: { a: { m: 0 } } })).toThrow(/parts.a.m is not a field .* unknownFields: 'drop'/)
 })
 
 test('a sound record whose integer ts-proto cannot hold is not to be skipped', async () => {

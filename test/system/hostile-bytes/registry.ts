@@ -26,7 +26,7 @@ const fields = {
   id: 'long',
 }
 const avro = orderSchema(1, fields)
-const json = jsonSchema(3, { read: () => true, write: () => true }, () => undefined)
+const json = jsonSchema(3, { read: () => undefined, write: () => undefined })
 
 const protoText = `syntax = "proto3"; message Shop { message Other {} message Order {
   message Line { string article = 1; double price = 2; float tax = 3; }
