@@ -5,6 +5,8 @@ Python 3.8 or newer, standard library only. It follows ../messages.md and shares
 It prints the text of ../messages-v0/vectors.json. Each expected outcome is written down, and must equal the computed one.
 """
 
+import base64
+import hashlib
 import json
 import string
 
@@ -385,6 +387,68 @@ def invalidPolicies():
         yield {"name": name, "text": f'{{"version":0,"failures":1,"caused":1,"deaths":0,"unfinished":0,"policy":{policy}}}'}
 
 
+def call_key(method, text_of_input, ident, count):
+    subject = compact([FLEET, "ann", method, ident]) + text_of_input
+    return f"{base64.urlsafe_b64encode(hashlib.sha256(subject.encode()).digest()[:16]).decode().rstrip('=')}.{count}"
+
+
+def compact(value):
+    return json.dumps(value, separators=(",", ":"), ensure_ascii=False)
+
+
+def callKeys():
+    for name, method, text_of_input, ident, count in (
+        ("a charge", "charge", "10", None, 0),
+        ("the same again", "charge", "10", None, 1),
+        ("with an id", "charge", '{"é":10}', "order-1", 0),
+        ("no input", "balance", "", None, 0),
+        ("forgetting", None, "", None, 0),
+    ):
+        key = call_key(method, text_of_input, ident, count)
+        yield {"name": name, "entity": "ann", "method": method, "input": text_of_input, "id": ident, "count": count, "key": key}
+
+
+def journals():
+    counts = {"failures": 1, "caused": 1, "deaths": 0, "unfinished": 0}
+    change = {"key": call_key("charge", "10", None, 0), "isChange": True, "target": "accounts/ann"}
+    read = {"key": call_key("balance", "", None, 0)}
+    failed = {**read, "error": {"name": "RangeError", "message": "Too much", "code": "POOR"}}
+    unknown = {**change, "origin": "rZtD10wmUVKNINw3aYhtFw.0"}
+    kept = {"key": change["key"], "target": "accounts/ann", "result": "", "isKept": True}
+    for name, more, journal, wait in (
+        ("a read and a change", {}, {"calls": [{**read, "result": '{"é":0}'}, {**change, "result": "10"}]}, 0),
+        ("an error and an unknown outcome", {}, {"calls": [failed, unknown]}, 0),
+        ("a call that has called", {}, {"calls": [{**unknown, "expiresAt": NEW_YEAR + 540000}]}, 0),
+        ("a kept change without a result", {}, {"calls": [read, kept]}, 0),
+        ("held", {}, {"calls": [], "held": "the outcomes of its inner calls take over 64 kB"}, 0),
+        ("paused by a policy", {"policy": {"step": 1, "error": "503", "nextAt": NEW_YEAR + 60000}}, {"calls": [unknown]}, 60000),
+        ("postponed", {"postponed": {"count": 1, "until": NEW_YEAR + 5000}}, {"calls": [unknown]}, 5000),
+        ("held back", {"retryAt": NEW_YEAR + 15000}, {"calls": [unknown]}, 15000),
+    ):
+        pauses = {field: value for field, value in more.items() if field != "retryAt"}
+        ends = [more.get("retryAt", 0), *(pause.get("nextAt", pause.get("until")) for pause in pauses.values())]
+        old_retry_at = max(NEW_YEAR, *ends) + 3600000
+        expect(name, old_retry_at, NEW_YEAR + wait + 3600000)
+        stored = {**journal, **{field: value for field, value in more.items() if field == "retryAt"}}
+        text = compact({"version": 0, **counts, "retryAt": old_retry_at, **pauses, "journal": stored})
+        yield {"name": name, "now": NEW_YEAR, "fields": {**counts, **more, "journal": journal}, "text": text}
+
+
+def invalidJournals():
+    for name, journal in (
+        ("null", "null"),
+        ("no calls", '{"held":"why"}'),
+        ("a call without a key", '{"calls":[{"result":"1"}]}'),
+        ("a reason that is no text", '{"calls":[],"held":true}'),
+    ):
+        yield {"name": name, "text": f'{{"version":0,"failures":1,"caused":1,"deaths":0,"unfinished":0,"journal":{journal}}}'}
+
+
+def releases():
+    for word in ("keep", "repeat"):
+        yield {"name": word, "innerCalls": word, "text": compact({"version": 0, "kind": "release", "innerCalls": word})}
+
+
 TOPIC_ID = "5f0c1d2e3a4b4c5d8e6f708192a3b4c5"
 MARK = {"topicId": TOPIC_ID, "offset": 100, "dueAt": NEW_YEAR, "except": [7, 42]}
 
@@ -434,4 +498,5 @@ def stops():
 
 if __name__ == "__main__":
     lists = (keys, ignored, values, accepted, invalid, requests, times, logs, attempts, marks, invalidMarks, stops, invalidPolicies)
+    lists += (callKeys, journals, invalidJournals, releases)
     print("{\n" + ",\n".join(f'  "{each.__name__}": [\n{render(each())}\n  ]' for each in lists) + "\n}")

@@ -165,9 +165,9 @@ describe('an announcement', () => {
     log.stop()
     await log.announce([a], 'any')
     expect(stored(a)).toEqual(noAttempts)
-    log.renewIds(a)
+    log.keep(a, { journal: undefined, hasNewIds: true })
     await log.withdraw()
-    expect(stored(a).postponed).toEqual({ count: 1, until: beganAt })
+    expect(stored(a).postponed).toEqual({ count: 1 })
   })
 })
 

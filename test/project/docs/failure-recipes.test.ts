@@ -140,6 +140,27 @@ test('a pause for an hour ends although messages wait, and resume ends it sooner
     expect(posted).toEqual([1, 2, 3])`,
   ))
 
+test('customers that share a rate limit begin one delivery a second, also after a failure', () => {
+  const recipe = `const posted = []
+    let failures = 1
+    const post = async (event) => { if (event === 2 && failures-- > 0) throw new Error('503'); posted.push(event) }
+    ${recipeOf('failing-messages.md', '### Share a rate limit')}`
+  const steps = `const methods = { send: (_state, events, turn) => turn.send(events.map((n) => Customer.message('c' + n).deliver(n))) }
+    const Sender = defineEntity({ name: 'senders', initial: () => ({}), methods })
+    const world = await testEntities([Limiter, Customer, Sender])
+    try {
+      await world.of(Sender).get('a').send([1, 2, 3, 4, 5])
+      await world.advance(500)
+      const counts = []
+      for (let second = 0; second < 6; second++) {
+        counts.push(posted.length)
+        await world.advance(1_000)
+      }
+      expect([counts, posted.toSorted(), failures]).toEqual([[1, 2, 3, 4, 5, 5], [1, 2, 3, 4, 5], -1])
+    } finally { await world.close() }`
+  return run(`${recipe}\n${steps}`, undefined, { expect })
+})
+
 test('a removed customer leaves no event for the next one of its name', async () => {
   const posted: string[] = []
   const fetch = async (_: string, { body }: { body: string }) => new Response(String(posted.push(body)))

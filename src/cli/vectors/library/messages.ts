@@ -5,12 +5,15 @@ import { KeyHashTable } from '../../../fleet/durable/store/key-hash-table.js'
 import {
   type Attempts,
   attemptsIn,
+  type CallSubject,
+  callDigestOf,
   decodeAttempts,
   encodeAttempts,
   encodeAttemptsKey,
   noAttempts,
   parseAttemptsKey,
 } from '../../../format/fleet/attempts.js'
+import { type Command, decodeCommand, encodeCommand, type Release } from '../../../format/fleet/command.js'
 import { isMessageOrDiscard, keyKind } from '../../../format/fleet/key-kind.js'
 import {
   decodeMessageValue,
@@ -79,6 +82,14 @@ export const messageChecks: Checks = {
     bothWays(encodeAttempts, decodeAttempts, fields, text)
   },
   invalidPolicies: ({ text }: Fields<'text'>) => same(attemptsIn(Buffer.from(text)), noAttempts),
+  callKeys({ id, count, key, ...call }: CallSubject & Fields<'key', 'count'>) {
+    same(`${callDigestOf({ ...call, fleet, id: id ?? undefined })}.${count}`, key)
+  },
+  journals: ({ now, fields, text }: Fields<'text', 'now'> & { fields: Attempts }) =>
+    bothWays((given) => encodeAttempts(given, now), decodeAttempts, fields, text),
+  invalidJournals: ({ text }: Fields<'text'>) => same(attemptsIn(Buffer.from(text)), noAttempts),
+  releases: ({ innerCalls, text }: Fields<'text'> & { innerCalls: Release }) =>
+    bothWays<Command>(encodeCommand, decodeCommand, { kind: 'retry', innerCalls }, text),
   marks({ key, fields, text }: Fields<'key' | 'text'> & { fields: Watermark }) {
     same(watermarkKey, key)
     bothWays(encodeWatermark, decodeWatermark, fields, text)

@@ -73,6 +73,11 @@ function storedOutcome(
   const { call } = update.caller
   const known = writes.findId(id, calledAt)
   if (known === undefined) {
+    const unchanged = call?.unchangedId && writes.findId(call.unchangedId, calledAt)
+    if (call && unchanged) {
+      call.hasUnchangedId = true
+      return { kind: 'repeat', result: answerOf(storage, unchanged) }
+    }
     const failure = call && writes.findId(call.failureId, calledAt)
     if (call === undefined || failure === undefined) return undefined
     call.hasStoredFailure = true

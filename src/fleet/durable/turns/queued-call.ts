@@ -2,7 +2,8 @@
  * Ties a queued update to the async context of its caller. That context tells whether the function of another turn has
  * made the call. If so, the call is an *inner* call, and that turn is its *outer* call.
  */
-import { innermostOwner, type TrackedCallback, trackCallback } from '../../../base/reentrancy.js'
+import { innermostOwner, nearestOwner, type TrackedCallback, trackCallback } from '../../../base/reentrancy.js'
+import type { Runtime } from '../../../base/runtime.js'
 import type { MethodHooks } from './methods.js'
 import type { EntityStorage } from './storage.js'
 import type { Update } from './update.js'
@@ -31,6 +32,11 @@ export interface CallQueue {
 class CallScope {
   /** Cleared when the function ends, because an async context can outlive the call and would keep it in memory. */
   call: Call | undefined
+  /**
+   * Set if the function was the method of a message, and has failed or postponed: when it would have timed out. Code
+   * that runs later may only have inherited the context, as a pool's timer does.
+   */
+  refusesCallsUntil: number | undefined
 }
 
 export function newCall(queue: CallQueue, update: Update): Call {
@@ -48,6 +54,13 @@ export function runsInTurn(): boolean {
 /** The method from which the running code was called, if it has not returned. */
 export function runningMethod(): MethodHooks | undefined {
   return innermostOwner(CallScope)?.call?.update.method
+}
+
+/** Whether the running code is left over from the method of a message that has failed or postponed itself. */
+export function followsUnfinishedAttempt(runtime: Runtime): boolean {
+  const scope = nearestOwner()
+  const until = scope instanceof CallScope ? scope.refusesCallsUntil : undefined
+  return until !== undefined && runtime.monotonicNow() < until
 }
 
 /** Whether a function in this process or in another one has made the call. */
