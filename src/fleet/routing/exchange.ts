@@ -8,11 +8,6 @@ export interface HttpExchange {
   readonly response: ServerResponse
 }
 
-/** The URL before Express or Fastify rewrote it. Forwarding the rewritten one would make the owner rewrite it twice. */
-export function sentUrl(request: IncomingMessage & { readonly originalUrl?: string }): string {
-  return request.originalUrl ?? request.url ?? '/'
-}
-
 /** Whether the client has disconnected, or other code, such as a server timeout, has already responded. */
 export function isOver({ request, response }: HttpExchange): boolean {
   return response.destroyed || response.writableEnded || request.socket.destroyed

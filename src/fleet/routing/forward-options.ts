@@ -11,9 +11,9 @@ export interface ForwardOptions {
   /** Redirect (307) to the owner instead of proxying. Use it only if clients can reach every member. Default false. */
   readonly redirect?: boolean | undefined
   /**
-   * The headers to send to the owner, in place of those that the caller sent. Pass `request.headers` to include the
-   * changes of middleware that does not run on the owner. Headers that frame the body, such as `Content-Length`, are
-   * never taken from this option.
+   * The headers to send to the owner. Default: `request.headers` in a gateway, and what the caller sent in a member,
+   * whose middleware runs again on the owner. Headers that frame the body, such as `Content-Length`, are never taken
+   * from this option.
    */
   readonly headers?: IncomingHttpHeaders | OutgoingHttpHeaders | undefined
   /**
@@ -47,8 +47,8 @@ export function upgradeSettingsOf(options: ForwardUpgradeOptions): { given: Head
   return { given: options.headers === undefined ? undefined : givenFields(options.headers) }
 }
 
-// The errors do not show values, because headers hold credentials.
-function givenFields(headers: unknown): HeaderFields {
+/** @throws `CONFIG`, which shows no value, because headers hold credentials */
+export function givenFields(headers: unknown): HeaderFields {
   if (typeof headers !== 'object' || headers === null || Symbol.iterator in headers) {
     const message = 'headers must be a plain object of names and values, such as request.headers'
     throw coordinationError('CONFIG', message, { option: 'headers' })

@@ -29,6 +29,7 @@ const notCopied = new Set([...hopByHop, ...framing])
 const notInRequests = new Set([
   ...notCopied,
   'proxy-authorization',
+  'http2-settings',
   'expect',
   'x-forwarded-for',
   routeField,
@@ -84,22 +85,6 @@ export function responseHeaders(upstreamResponse: IncomingMessage, isChunked: bo
   return objectOf(fields)
 }
 
-/** The names that middleware has set, changed or deleted in `request.headers`, and that the owner gets unchanged. */
-export function changedHeaders({ headers, rawHeaders }: IncomingMessage): string[] {
-  const sent = fieldsOf(rawHeaders)
-  const isChanged = (key: string): boolean => {
-    const now = Object.hasOwn(headers, key) ? headers[key] : undefined
-    const values = sent.get(key)?.values
-    if (now === undefined || values === undefined) return now !== values
-    if (now === values[0]) return false
-    // Depending on the name, Node keeps the first of repeated lines, joins them, or makes a list.
-    return ![values[0], values.join(', '), values.join('; ')].includes([now].flat().join(', '))
-  }
-  // Node cannot put `__proto__` into `request.headers`.
-  const keys = [...sent.keys(), ...Object.keys(headers).filter((key) => !sent.has(key))]
-  return keys.filter((key) => key !== '__proto__' && !notInRequests.has(key) && isChanged(key))
-}
-
 /** Names and values from a flat list such as `rawHeaders`. */
 export function pairsOf(raw: readonly string[]): [string, string][] {
   const pairs: [string, string][] = []
@@ -112,7 +97,7 @@ function firstValue(raw: readonly string[], key: string): string | undefined {
   return index < 0 ? undefined : raw[index + 1]
 }
 
-function fieldsOf(raw: readonly string[]): HeaderFields {
+export function fieldsOf(raw: readonly string[]): HeaderFields {
   const fields: HeaderFields = new Map()
   for (const [name, value] of pairsOf(raw)) {
     const key = name.toLowerCase()

@@ -8,7 +8,7 @@ import type { ClientRequest, IncomingMessage, OutgoingMessage, ServerResponse } 
 import type { Socket } from 'node:net'
 import { whenAborted } from '../../base/linked-signal.js'
 import { requestTo } from './connections.js'
-import { closingOf, type HttpExchange, isOver, replyBroken, sentUrl, whenOver } from './exchange.js'
+import { closingOf, type HttpExchange, isOver, replyBroken, whenOver } from './exchange.js'
 import { type Changes, hasBody, type ParsedBody, pairsOf, requestHeaders } from './headers.js'
 import { writeResponseHead } from './response-head.js'
 import type { Hop } from './router.js'
@@ -19,6 +19,7 @@ import type { Hop } from './router.js'
 export type Switch = (upstreamResponse: IncomingMessage, owner: Socket, head: Buffer, hop: Hop) => void
 
 export interface Outgoing extends Changes {
+  readonly url: string
   /** Set if the request is an upgrade. */
   readonly onSwitch?: Switch
 }
@@ -30,7 +31,7 @@ export function relay(exchange: HttpExchange, hop: Hop, outgoing: Outgoing): Pro
   return new Promise((resolve) => {
     let phase: 'connecting' | 'sent' | 'responded' = 'connecting'
     let upstreamResponse: IncomingMessage | undefined
-    const options = { method: request.method, path: sentUrl(request), headers: requestHeaders(request, outgoing, hop) }
+    const options = { method: request.method, path: outgoing.url, headers: requestHeaders(request, outgoing, hop) }
     const upstream = requestTo(hop.url, options, () => {
       phase = 'sent'
       if (onSwitch !== undefined) sendUpgrade(request, upstream)

@@ -16,6 +16,7 @@ import { hasBody } from './headers.js'
 import { decline, isDeclinable, type ServerSocket } from './offers.js'
 import type { Switch } from './relay.js'
 import { writeResponseHead } from './response-head.js'
+import { sentRequest } from './sent-request.js'
 
 /** The arguments of a server's `upgrade` event. */
 export interface Upgrade {
@@ -49,6 +50,7 @@ export async function forwardUpgrade(
     return true
   }
   checkEntity(name)
+  const sent = sentRequest(forwarder, request, given)
   // The caller has gone, or has sent the upgrade before the response to its previous request was complete.
   if (!socket.readable || !socket.writable || socket._httpMessage) {
     socket.destroy()
@@ -71,7 +73,7 @@ export async function forwardUpgrade(
   }
   try {
     return await calls.forward(name, exchange.response, async () => {
-      if (!hasBody(request)) return await route(forwarder, name, exchange, { redirect: false, given, onSwitch, keep })
+      if (!hasBody(request)) return await route(forwarder, name, exchange, { ...sent, redirect: false, onSwitch, keep })
       reply(exchange, 400, 'An upgrade must have no body.')
       return true
     })

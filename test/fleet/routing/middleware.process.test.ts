@@ -18,24 +18,10 @@ function authenticating(pod: Pod): Pod {
   return pod
 }
 
-test("by default the owner gets the caller's headers, and a gateway warns once of what it drops", async () => {
+test("a member sends the caller's headers, because its middleware runs on the owner too", async () => {
   const { owner, other } = await ownerAndOther()
-  const gate = authenticating(await gateway('gate'))
-  for (const { address } of [gate, gate, authenticating(other)]) await driven(call(`${address}/acme`, { headers }))
-  expect(owner.seen).toMatchObject(Array(3).fill({ headers }))
-  expect(gate.warnings).toEqual([
-    expect.stringMatching(/authorization, x-role, x-request-id.*headers: request.headers/),
-  ])
-  expect(other.warnings).toEqual([])
-})
-
-test('a gateway does not take repeated or odd headers for a change', async () => {
-  await ownerAndOther()
-  const gate = await gateway('gate')
-  const names = ['Cookie', 'Set-Cookie', 'Authorization', 'X-A', '__proto__', 'constructor', 'Host']
-  const raw = names.flatMap((name) => [name, 'a, b', name, '', name, 'c'])
-  expect((await driven(call(`${gate.address}/acme`, { headers: raw as never }))).body).toBe('owner:acme:')
-  expect(gate.warnings).toEqual([])
+  await driven(call(`${authenticating(other).address}/acme`, { headers }))
+  expect([owner.seen, other.warnings]).toMatchObject([[{ headers }], []])
 })
 
 test("`headers` replaces the caller's, but not those that frame the body", async () => {

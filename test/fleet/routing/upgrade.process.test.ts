@@ -195,6 +195,21 @@ test('`headers` replaces those of the handshake', async () => {
   expect(owner.upgrades[0]?.headers).toMatchObject({ 'x-user': 'ann', upgrade: 'raw' })
 })
 
+test('a gateway sends the handshake as its middleware has left it', async () => {
+  const { owner } = await pair()
+  const gate = withSockets(await gateway('gate'), 'gate')
+  gate.server.prependListener('upgrade', (request: IncomingMessage) => {
+    request.headers['x-user'] = 'guest'
+    delete request.headers.authorization
+    request.url = '/acme'
+  })
+  const claims = 'X-User: admin\r\nAuthorization: Bearer x\r\nHost: a'
+  dialRaw(gate, upgradeRequest.replace('Host: a', claims).replace('/acme', '/acme?token=x'))
+  await nextSocket(owner)
+  const { url, headers } = owner.upgrades[0] ?? {}
+  expect([url, headers?.['x-user'], headers?.authorization]).toEqual(['/acme', 'guest', undefined])
+})
+
 describe('a refusal', () => {
   const page = 'x'.repeat(3_000_000)
   test.each([
