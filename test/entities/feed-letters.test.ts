@@ -6,7 +6,7 @@ import { internalsOf } from '../../src/client/shared-parts.js'
 import { collectMetrics } from '../../src/metrics/collect.js'
 import { scrape } from '../metrics/scrape.js'
 import { createTopics, numbers, recordOf, write } from '../support/input-topic.js'
-import { clock, cluster, pause, record, until, values } from '../support/memory.js'
+import { clock, cluster, pause, record, values } from '../support/memory.js'
 import { processOf, served, useAccounts } from './accounts.js'
 
 useAccounts()
@@ -24,12 +24,10 @@ async function lookingUp(outage?: unknown) {
     'in',
     async ({ value }) => {
       if (String(value) === 'skipped') return undefined
-      if (String(value) === 'plain') return record('plain')
-
       await pause(5)
       if (service.outage !== undefined) throw service.outage
-      if (String(value) === 'bad') throw new Error('Bad amount')
-      return String(value) === 'filtered' ? undefined : record(String(value))
+      if (String(value) === 'bad') throw Object.assign(new Error('Bad amount'), { retriable: false })
+      return record(String(value))
     },
     options,
   )
@@ -39,8 +37,7 @@ async function lookingUp(outage?: unknown) {
 
 describe.each([
   ['has worked', 10_000],
-  ['has worked', 600_000],
-  ['has never worked', 600_000],
+  ['has never worked', 60_000],
 ])('if the function %s, an outage of %i ms', { timeout: 60_000 }, (past, ms) => {
   test.each([new Error('Status 503'), new SyntaxError('"<html>" is not valid JSON')])(
     'with %s makes no dead letter',
@@ -66,16 +63,6 @@ describe.each([
   )
 })
 
-test('a lookup is a probe record also without a message, and a record that needs none hides no outage', async () => {
-  const service = await lookingUp()
-  write(0, ['bad', 'bad', 'filtered'])
-  await until(() => values('out').length === 2, 1_000)
-  service.outage = new Error('Status 503')
-  write(0, ['plain', 'plain', 'plain', '0', 'plain'])
-  await clock.advance(60_000)
-  expect(values('out')).toEqual(['bad', 'bad'])
-})
-
 test('bad records among good ones cost little, and are counted and logged', async () => {
   const { registry, warnings } = await lookingUp()
   const timeOf = async (given: readonly string[]): Promise<number> => {
@@ -89,18 +76,6 @@ test('bad records among good ones cost little, and are counted and logged', asyn
   expect(clean / (await timeOf(numbers(500).map((one, at) => (at % 100 === 0 ? 'bad' : one))))).toBeGreaterThan(0.9)
   expect(warnings.map((text) => /dead letter (\d+).*Bad amount/.exec(text)?.[1])).toEqual(['1', '2', '4'])
   expect(await scrape(registry)).toMatchObject({ 'mandate_feed_dead_letters_total{fleet="accounts",topic="in"}': 6 })
-})
-
-test.each([
-  [1, 30_000],
-  [50, 900_000],
-])('%i bad records without any good one wait for %i ms', { timeout: 60_000 }, async (count, ms) => {
-  await lookingUp()
-  write(0, Array(count).fill('bad'))
-  await clock.advance(ms - 1_000)
-  expect(values('out')).toEqual([])
-  await clock.advance(2_000)
-  expect(values('out')).toHaveLength(count)
 })
 
 test('a result or a letter that is refused becomes a letter that fits', async () => {

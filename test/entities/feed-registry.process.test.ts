@@ -15,7 +15,7 @@ const withSchema = (id: number) => ({ ...recordOf(String(id)), value: Buffer.fro
 const unknownId = 99
 
 test.each(['Confluent', 'fetch'])(
-  'with %s, only the record of an unknown schema becomes a dead letter',
+  'with %s, only a marked record of an unknown schema becomes a dead letter',
   async (how) => {
     let isSick = false
     const schema = JSON.stringify({
@@ -53,11 +53,16 @@ test.each(['Confluent', 'fetch'])(
           .catch(() => undefined)
     }
     createTopics(1)
-    void (await served()).feed(
+    const accounts = await served()
+    let marksUnknown = false
+    void accounts.feed(
       'in',
       ({ key, value }) => {
         lookup = lookUp(value as Buffer)
-        return lookup.then(() => record(String(key)))
+        const failed = (cause: unknown): never => {
+          throw marksUnknown ? Object.assign(new Error('Bad record', { cause }), { retriable: false }) : cause
+        }
+        return lookup.then(() => record(String(key)), failed)
       },
       { deadLetters: 'out' },
     )
@@ -71,6 +76,10 @@ test.each(['Confluent', 'fetch'])(
     expect([values(), values('out')]).toEqual([['1'], []])
     isSick = false
     await feedFor(15_000, 5)
+    expect([values(), values('out')]).toEqual([['1', '2'], []])
+    expect(accounts.fleet.health().problem).toMatch(/offset 2 of in-0.*retriable: false/s)
+    marksUnknown = true
+    await feedFor(15_000)
     expect([values(), (await written('out')).map(({ key }) => String(key))]).toEqual([
       ['1', '2', '3', '4', '5'],
       ['99'],

@@ -4,13 +4,11 @@ import { failureText } from '../../base/thrown.js'
 import { storedFailureOf } from '../../format/fleet/attempts.js'
 import type { GuardedRecord } from '../../index.js'
 import type { Diagnostics } from '../../telemetry/diagnostics.js'
-import { markingAdvice } from './faults.js'
 import type { FedRecord } from './options.js'
 
 export interface BadRecord {
   readonly record: FedRecord
   readonly error: unknown
-  readonly isGuess?: boolean | undefined
 }
 
 /**
@@ -28,7 +26,6 @@ export class DeadLetters {
   readonly #feed: { readonly fleet: string; readonly topic: string }
   readonly #diagnostics: Diagnostics
   #count = 0
-  #guesses = 0
 
   constructor(topic: string, feed: { readonly fleet: string; readonly topic: string }, diagnostics: Diagnostics) {
     this.#topic = topic
@@ -59,11 +56,10 @@ export class DeadLetters {
     return { topic: this.#topic, messages: [letter] }
   }
 
-  reportWritten({ record: { topic, partition, offset }, error, isGuess }: BadRecord): void {
+  reportWritten({ record: { topic, partition, offset }, error }: BadRecord): void {
     this.#measure(1)
-    const advice = isGuess && ++this.#guesses === 1 ? `. The feed only guessed that it is bad. ${markingAdvice}` : ''
-    if (!Number.isInteger(Math.log2(++this.#count)) && advice === '') return
-    const message = `The record at offset ${offset} of ${topic}-${partition} went to '${this.#topic}', as dead letter ${this.#count} of this process: ${failureText(storedFailureOf(error))}. The feed continues; fix the cause, and send that record again${advice}`
+    if (!Number.isInteger(Math.log2(++this.#count))) return
+    const message = `The record at offset ${offset} of ${topic}-${partition} went to '${this.#topic}', as dead letter ${this.#count} of this process: ${failureText(storedFailureOf(error))}. The feed continues; fix the cause, and send that record again`
     this.#diagnostics.alert({ fleet: this.#feed.fleet, err: error }, message)
   }
 

@@ -3,11 +3,8 @@ import { isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { fieldOf } from '../../base/thrown.js'
 import type { FedRecord } from './options.js'
 
-/** `unknown` leaves it to probe records. */
+/** `unknown` stalls the partition as an outage does, because a good record must not become a dead letter. */
 export type FeedFault = 'record' | 'outage' | 'unknown'
-
-export const markingAdvice =
-  'Mark the error: throw Object.assign(error, { retriable: false }) for a bad record, and the same with retriable: true for an outage'
 
 const networkCode = /^(ECONN|EHOST|ENET|ETIMEDOUT$|EPIPE$|ENOTFOUND$|EAI_AGAIN$|UND_ERR_(SOCKET|\w+_TIMEOUT)$)/
 /** Causes may form a cycle. */
@@ -26,7 +23,7 @@ export function faultOf(error: unknown, record: Pick<FedRecord, 'value'>, depth 
     return 'outage'
   const ofCause = faultOf(cause, record, depth + 1)
   if (ofCause !== 'unknown') return ofCause
-  return retriable === false || (name === 'SyntaxError' && !isOfOtherJson(thrownMessage(error), record))
+  return retriable === false || (name === 'SyntaxError' && isOfOwnJson(thrownMessage(error), record))
     ? 'record'
     : 'unknown'
 }
@@ -44,12 +41,20 @@ function isOfRegistry(error: object): boolean {
   )
 }
 
-/** `response.json()` throws a `SyntaxError` at the error page of a service that is down. */
-function isOfOtherJson(message: string, { value }: Pick<FedRecord, 'value'>): boolean {
+/** `response.json()` also throws a `SyntaxError`, at the error page of a service that is down. */
+function isOfOwnJson(message: string, { value }: Pick<FedRecord, 'value'>): boolean {
   try {
     JSON.parse(String(value))
+    return false
   } catch (own) {
-    if (thrownMessage(own) === message) return false
+    return thrownMessage(own) === message
   }
-  return message.includes('JSON')
+}
+
+/** The way out for a record that stalls its partition. A new error can be marked, whatever was thrown. */
+export function retryAdvice(fault: FeedFault, hasLetters: boolean): string {
+  if (fault === 'outage') return 'The record is tried again until the cause is gone'
+  if (fault === 'record') return 'The record is tried again; correct the function, or set deadLetters'
+  const marking = "throw Object.assign(new Error('Bad record', { cause: error }), { retriable: false })"
+  return `The record is tried again, because it may be good. If it is bad, ${hasLetters ? '' : 'set deadLetters, and '}let the function ${marking}`
 }

@@ -21,7 +21,6 @@ import { DeadLetters } from './dead-letters.js'
 import type { FeedPlan } from './options.js'
 import { type FeedContext, PartitionFeed } from './partition-feed.js'
 import { preparePosition, type StartStep } from './position.js'
-import { ProbeRecords } from './probe-records.js'
 
 const recountEveryMs = 10_000
 const retryMs = 1_000
@@ -171,8 +170,7 @@ export class Feeds {
       deadLetters === undefined
         ? undefined
         : new DeadLetters(deadLetters, { fleet, topic: plan.topic }, services.diagnostics)
-    const probes = new ProbeRecords(services, fleet)
-    return { ...plan, services, fleet, letters, probes, backpressure: this.#backpressure, budget: this.#budget }
+    return { ...plan, services, fleet, letters, backpressure: this.#backpressure, budget: this.#budget }
   }
 
   async #work(context: FeedContext, shard: Shard, adopt: StartStep): Promise<void> {

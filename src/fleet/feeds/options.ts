@@ -25,7 +25,10 @@ export type ToMessages = (record: FedRecord) => FedMessages | PromiseLike<FedMes
 export interface FeedOptions extends Omit<ShardReadOptions, 'groupId'> {
   /** The consumer group that keeps the offsets. Default `mandate-feed-FLEET`. */
   readonly groupId?: string | undefined
-  /** The topic for records at which your function throws. Default: none, and such a record stops its partition. */
+  /**
+   * The topic for bad records: those at which your function throws synchronously, or rejects with `retriable: false`.
+   * Default: none, and such a record stops its partition.
+   */
   readonly deadLetters?: string | undefined
   /** Stops the feed in this process. The call then resolves. */
   readonly signal?: AbortSignal | undefined

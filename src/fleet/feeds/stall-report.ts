@@ -37,11 +37,11 @@ export class StallReport {
   }
 
   /** Resolves when the record may be tried again. */
-  pause(why: string, err: unknown, signal: AbortSignal, longestMs: number = pauses.longestMs): Promise<void> {
+  pause(why: string, err: unknown, signal: AbortSignal): Promise<void> {
     const { runtime, diagnostics } = this.#services
     this.#why = why
     if (Number.isInteger(Math.log2(++this.#failures))) diagnostics.alert({ fleet: this.#fleet, err }, this.#text)
-    return sleep(runtime, Math.min(longestMs, backoffMs(runtime, this.#failures - 1, pauses)), signal)
+    return sleep(runtime, backoffMs(runtime, this.#failures - 1, pauses), signal)
   }
 
   end(): void {
