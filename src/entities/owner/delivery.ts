@@ -21,7 +21,11 @@ export function durableOf(host: RunHost): DurableOptions<unknown> {
           deliver(host, state, body, turn, { giveUp, failure })),
     },
   }
-  definitions.set(durable, { hasReceive: receive !== undefined })
+  const handlerOf = (body: unknown): Method | undefined => {
+    const instruction = instructionIn(body)
+    return instruction?.kind === 'method' ? host.behaviour.methods.get(instruction.method) : instruction ? undefined : receive
+  }
+  definitions.set(durable, { hasReceive: receive !== undefined, handlerOf })
   return durable
 }
 

@@ -235,6 +235,8 @@ export interface DurableSettings extends MigrationSettings {
   readonly partitions: number | undefined
   readonly cacheBytes: number
   readonly isByPartition: boolean
+  /** Set for a definition. Returns the function that its `receive` calls for this body. */
+  readonly handlerOf: ((body: unknown) => DurableSettings['receive']) | undefined
   /** Errors then speak of methods, and of the options of `defineEntity`. */
   readonly isDefinition: boolean
   /** A timer's body may be plain data or name a method, so the data must not look like a method. */
@@ -242,7 +244,7 @@ export interface DurableSettings extends MigrationSettings {
 }
 
 /** By the option `durable` that a definition has made for its fleet. */
-export const definitions: WeakMap<object, { readonly hasReceive: boolean }> = new WeakMap()
+export const definitions: WeakMap<object, Pick<DurableSettings, 'handlerOf'> & { readonly hasReceive: boolean }> = new WeakMap()
 
 const maxIdLength = 255
 const anId = `a string of 1 to ${maxIdLength} characters`
@@ -313,6 +315,7 @@ export function durableSettingsOf<Stored, Body>(
     partitions,
     cacheBytes,
     isByPartition,
+    handlerOf: definitions.get(options)?.handlerOf,
     isDefinition: definitions.has(options),
     mixesBodies: definitions.get(options)?.hasReceive === true,
   }
