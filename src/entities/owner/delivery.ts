@@ -23,7 +23,11 @@ export function durableOf(host: RunHost): DurableOptions<unknown> {
   }
   const handlerOf = (body: unknown): Method | undefined => {
     const instruction = instructionIn(body)
-    return instruction?.kind === 'method' ? host.behaviour.methods.get(instruction.method) : instruction ? undefined : receive
+    return instruction?.kind === 'method'
+      ? host.behaviour.methods.get(instruction.method)
+      : instruction
+        ? undefined
+        : receive
   }
   definitions.set(durable, { hasReceive: receive !== undefined, handlerOf })
   return durable

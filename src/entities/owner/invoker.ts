@@ -39,7 +39,7 @@ export class Invoker {
   }
 
   method(request: CallRequest, method: Method, state: unknown, run: MethodRun): unknown {
-    if (method.length < 2 && request.input?.startsWith('{"id":') === true) this.#warnOfOptions(request)
+    if (method.length < 2 && request.input?.startsWith('{"id":') === true) this.#checkNotOptions(request, method)
     const threw = (error: unknown): never => {
       // An entity that forgets its ids before the last repeat would be changed twice.
       if (run.sequel?.repeatsCall && run.idMs >= this.#callMs)
@@ -85,10 +85,16 @@ export class Invoker {
     return new Ended({ outcome: 'failed', error })
   }
 
-  /** The call is not refused, because a parameter with a default does not count in a function's `length`. */
-  #warnOfOptions({ method }: CallRequest): void {
-    if (!this.#optionsWarning.allows()) return
-    const message = `${method} of '${this.#fleet}' seems to take no input, but got { id } as its input; to pass an idempotency key, call ${method}(undefined, { id })`
+  /**
+   * A parameter with a default, or a wrapper, hides an input from a function's `length`. So only an input that is
+   * nothing but `{ id }`, for a method that takes just the state, is refused. @throws `CONFIG`
+   */
+  #checkNotOptions(request: CallRequest, { length }: Method): void {
+    const { method } = request
+    const isRefused = length === 1 && Object.keys(inputOf(request) as object).length === 1
+    if (!isRefused && !this.#optionsWarning.allows()) return
+    const message = `${method} of '${this.#fleet}' seems to take no input, but got { id } as its input; to pass an idempotency key, call ${method}(undefined, { id }). If it takes an input, declare that parameter without a default`
+    if (isRefused) throw coordinationError('CONFIG', message, { option: 'input' })
     this.#services.diagnostics.alert({ fleet: this.#fleet }, message)
   }
 

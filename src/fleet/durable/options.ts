@@ -244,7 +244,8 @@ export interface DurableSettings extends MigrationSettings {
 }
 
 /** By the option `durable` that a definition has made for its fleet. */
-export const definitions: WeakMap<object, Pick<DurableSettings, 'handlerOf'> & { readonly hasReceive: boolean }> = new WeakMap()
+export const definitions: WeakMap<object, Pick<DurableSettings, 'handlerOf'> & { readonly hasReceive: boolean }> =
+  new WeakMap()
 
 const maxIdLength = 255
 const anId = `a string of 1 to ${maxIdLength} characters`

@@ -1,9 +1,12 @@
 /** Cases in which a shard could repeat or skip messages without a word. */
 import { expect, test } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
+import { Fleet, type Shard } from '../../../src/fleet/index.js'
+import { keyPartition } from '../../../src/format/partition.js'
+import type { GuardedOffsets } from '../../../src/index.js'
 import { copy, lead } from '../../fleet/shards/leaders.js'
 import { ask, copied, createTopics, group, numbers, offsetOf, write } from '../../support/input-topic.js'
-import { clock, cluster, until, useCluster, withOrders } from '../../support/memory.js'
+import { clock, cluster, newClient, until, useCluster, withOrders } from '../../support/memory.js'
 
 useCluster(withOrders)
 
@@ -52,12 +55,12 @@ test.each([true, false])(
   },
 )
 
-test('a write to another partition of a table gets one warning', async () => {
+test('a write to an explicit other partition of a table gets one warning', async () => {
   createTopics(2)
   const a = lead('a', 2, async (shard) => {
     await shard.table('out')
     for await (const { messages, offsets } of shard.read('in', { ...group, from: 'earliest' })) {
-      await shard.send({ topic: 'out', messages }, { offsets })
+      await shard.send({ topic: 'out', messages: messages.map((one) => ({ ...one, partition: 1 })) }, { offsets })
     }
   })
   await clock.advance(3_000)
@@ -65,6 +68,39 @@ test('a write to another partition of a table gets one warning', async () => {
   write(0, numbers(40))
   await until(() => copied().length === 40)
   expect(a.warnings).toEqual([expect.stringContaining("read 'out' by table(), and wrote to another partition")])
+})
+
+/** Leads two shards, of which the first gets one message, and saves its state with `save`. */
+async function saving(save: (shard: Shard, offsets: GuardedOffsets) => Promise<unknown>): Promise<unknown[]> {
+  createTopics(2)
+  write(0, ['0'])
+  const errors: unknown[] = []
+  new Fleet({ client: newClient(), name: 'sums' })
+    .lead('sum', 2, async (shard) => {
+      await shard.table('out')
+      for await (const { offsets } of shard.read('in', { ...group, from: 'earliest' })) await save(shard, offsets)
+    })
+    .catch((error: unknown) => errors.push(error))
+  await clock.advance(5_000)
+  return errors
+}
+const keyOf = (partition: number): string =>
+  numbers(20).find((key) => keyPartition(Buffer.from(key), 2) === partition) ?? ''
+const stateAt = (key: string | Uint8Array) => ({ topic: 'out', messages: [{ key, value: '1' }] })
+
+test.each<[string, (shard: Shard, offsets: GuardedOffsets) => Promise<unknown>]>([
+  ['with its offsets', (shard, offsets) => shard.send(stateAt(keyOf(1)), { offsets })],
+  ['in a list', (shard, offsets) => shard.send([stateAt(keyOf(0)), stateAt(Buffer.from(keyOf(1)))], { offsets })],
+  ['before its offsets', (shard, offsets) => Promise.all([shard.send(stateAt(keyOf(1))), shard.send([], { offsets })])],
+])('state whose key belongs to another partition is refused, %s', async (_, save) => {
+  const message = expect.stringMatching(/Shard 0 read 'out'.*partition 1.*partition: shard.number/)
+  expect(await saving(save)).toMatchObject([{ code: 'CONFIG', message }])
+  expect([copied(), offsetOf(0) ?? 0n]).toEqual([[], 0n])
+})
+
+test("state whose key belongs to the shard's own partition needs no `partition`", async () => {
+  const errors = await saving((shard, offsets) => shard.send(stateAt(keyOf(0)), { offsets }))
+  expect([errors, copied(), offsetOf(0)]).toEqual([[], ['1'], 1n])
 })
 
 test.each([

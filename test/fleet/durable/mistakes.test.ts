@@ -3,7 +3,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { describe, expect, test } from 'vitest'
 import type { DurableEntity, EntityChange } from '../../../src/fleet/index.js'
-import { clock, pause, useCluster, withOrders } from '../../support/memory.js'
+import { clock, failure, pause, record, useCluster, values, withOrders } from '../../support/memory.js'
 import { balanceOf, debit, joined, outcomes, type Wallet, wallet } from './wallets.js'
 
 useCluster(withOrders)
@@ -136,8 +136,23 @@ describe('a returned state', () => {
 
   test.each<EntityChange<State, unknown>>([
     (state) => ({ ...state, balance: 5 }),
-    async (state) => ({ ...state, balance: 5, more: 1 }),
     ({ items, balance }) => ({ items: [...items, 2], balance }),
+  ])('%s is refused each time, and commits nothing', async (change) => {
+    const acme = await wallet(await joined('a', { initial: () => ({ balance: 1, items: [1] }) as Wallet }))
+    const sending: EntityChange<Wallet, unknown> = (state, turn) => {
+      turn.send(record('sent'))
+      return change(state as State, turn)
+    }
+    for (const id of [undefined, 'x', 'x']) {
+      expect(await failure(acme.update(sending, { id }))).toMatchObject({ code: 'CONFIG', message: once[0] })
+    }
+    expect(values()).toEqual([])
+  })
+
+  test.each<EntityChange<State, unknown>>([
+    async (state) => ({ ...state, balance: 5 }),
+    (state) => ({ ...state, balance: 5, more: 1 }),
+    (state) => ({ ...state, balance: 5, items: [] }),
   ])('%s warns once', async (change) => {
     expect(await warningsOf(change, { balance: 1, items: [1] })).toEqual(once)
   })

@@ -30,6 +30,16 @@ export function looksLikeNewState(state: object, answer: unknown, change: (...gi
   return changed.every(([before, after]) => before === null || after === null || typeof before === typeof after)
 }
 
+/**
+ * Whether an answer that `looksLikeNewState` is hardly anything else: it has exactly the state's fields, and keeps some
+ * of them. A copy with only changed fields may be a result such as `{ balance: balance - fee }`.
+ */
+export function isNewState(state: object, answer: object): boolean {
+  const keys = Object.keys(state)
+  if (Array.isArray(state) || keys.length !== Object.keys(answer).length) return false
+  return keys.some((key) => isSameData(dataOf(state, key), dataOf(answer, key)))
+}
+
 /** Calls no getter, which could throw. */
 function dataOf(object: object, key: string): unknown {
   return Object.getOwnPropertyDescriptor(object, key)?.value
