@@ -54,7 +54,10 @@ const Customer = defineEntity({
 const client = new CoordinationClient({ kafka: { brokers: KAFKA_BROKERS }, memberId: POD_NAME })
 const customers = await Customer.serve({ client })
 
-const probe = createServer((_request, response) => response.end(JSON.stringify(customers.fleet.health())))
+// The field `problem` is left out, because a delivery's error can hold a customer's URL.
+const probe = createServer((_request, response) => {
+  response.end(JSON.stringify({ isHealthy: customers.fleet.health().isHealthy }))
+})
 probe.listen(PORT, () => console.log(`Health on port ${probe.address().port}`))
 gracefulShutdown({ client, server: probe })
 

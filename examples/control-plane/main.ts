@@ -9,7 +9,7 @@ import { postCommand, type Reply } from './api.js'
 import { httpDelivery } from './delivery.js'
 import { KafkaIntake } from './intake.js'
 import { lead, role } from './leader.js'
-import { deviceUrls, leaseMs, logger, memberId, nextKafka, port, progressTimeoutMs } from './settings.js'
+import { deviceUrls, host, leaseMs, logger, memberId, nextKafka, port, progressTimeoutMs } from './settings.js'
 
 // With `exitNotice`, a standby leads at once after an exception. That is safe, because the devices refuse older terms.
 const client = new CoordinationClient({ kafka: nextKafka(), memberId, leaseMs, logger, exitNotice: true })
@@ -40,9 +40,12 @@ async function route(request: IncomingMessage): Promise<Reply> {
       return hasReachedKafka ? { status: 200, text: 'Ready' } : { status: 503, text: 'Waiting for Kafka' }
     case 'GET /health': {
       // The client knows nothing of the producer, which can fail alone.
-      const [health, intakeProblem] = [client.health(), intake.problem]
-      const isHealthy = hasReachedKafka && health.isHealthy && intakeProblem === undefined
-      return { status: isHealthy ? 200 : 503, text: JSON.stringify({ ...health, isHealthy, intakeProblem }) }
+      const health = client.health()
+      const isHealthy = hasReachedKafka && health.isHealthy && intake.problem === undefined
+      // The texts of errors can hold addresses and users' data, so only the log has them.
+      const roles = health.roles.map(({ role, activity, holder }) => ({ role, activity, holder }))
+      const intakeProblem = intake.problem === undefined ? undefined : 'Commands are refused; see the log'
+      return { status: isHealthy ? 200 : 503, text: JSON.stringify({ isHealthy, roles, intakeProblem }) }
     }
     case 'GET /metrics':
       return { status: 200, text: await registry.metrics() }
@@ -60,7 +63,7 @@ const server = createServer({ requestTimeout: 10_000 }, (request, response) => {
     respond({ status: 500, text: 'The request has failed' })
   })
 })
-server.listen(port, () => logger.info({ port }, 'Listening'))
+server.listen(port, host, () => logger.info({ host, port }, 'Listening'))
 // At SIGTERM, requests finish first. Then the client resigns, and then the producer disconnects.
 gracefulShutdown({ client, server, cleanup: () => intake.close() })
 

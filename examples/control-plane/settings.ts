@@ -6,6 +6,8 @@ import { type Logger, pino } from 'pino'
 const { KAFKA_BROKERS = 'localhost:9092', PORT = '3000', LEASE_MS = '15000', LOG_LEVEL = 'info' } = process.env
 const { DEVICES = 'pump=http://127.0.0.1:8081,valve=http://127.0.0.1:8082' } = process.env
 
+/** The API has no log-in, so only this machine reaches it by default. */
+export const host: string = process.env.HOST ?? '127.0.0.1'
 export const port: number = Number(PORT)
 /** With the same id after a crash, a restarted leader need not wait for its own old lease. */
 export const memberId: string = process.env.MEMBER_ID ?? `${hostname()}:${port}`

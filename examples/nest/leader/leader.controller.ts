@@ -1,6 +1,6 @@
 // These routes send no request to Kafka, so they also respond during an outage.
 import { Controller, Get, ServiceUnavailableException } from '@nestjs/common'
-import { type ClientHealth, CoordinationClient } from 'mandate'
+import { CoordinationClient, type RoleHealth } from 'mandate'
 import { role } from './leader.service.js'
 
 @Controller()
@@ -16,11 +16,12 @@ export class LeaderController {
   }
 
   // Use this route for alerts, and not for probes, because an outage of Kafka fails it in all replicas.
-  // Block it at your ingress, because its texts can hold internal addresses.
+  // It leaves out the texts of errors, which can hold addresses and users' data.
   @Get('health')
-  health(): ClientHealth {
-    const health = this.client.health()
-    if (!health.isHealthy) throw new ServiceUnavailableException(health)
+  health(): { isHealthy: boolean; roles: Pick<RoleHealth, 'role' | 'activity'>[] } {
+    const { isHealthy, roles } = this.client.health()
+    const health = { isHealthy, roles: roles.map(({ role, activity }) => ({ role, activity })) }
+    if (!isHealthy) throw new ServiceUnavailableException(health)
     return health
   }
 }
