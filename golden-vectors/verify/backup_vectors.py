@@ -13,7 +13,7 @@ from mandate_vectors import partition
 from message_vectors import NEW_YEAR
 from partition_vectors import expect, render
 
-KINDS = ("backup", "state", "ids", "message", "timers", "again", "end")
+KINDS = ("backup", "state", "ids", "message", "timers", "attempts", "again", "end")
 
 
 # The format
@@ -87,6 +87,23 @@ def record_of(entry, partitions, now):
     return {"partition": partition(entity, partitions), "key": key, "value": value.hex(), "headers": headers}
 
 
+def queue_records(entries, partitions, now):
+    """The records of one entity's attempts, timers and messages, if no time has to move."""
+    attempts = {one["id"]: decode_bytes(one["value"]).hex() for one in entries if one["kind"] == "attempts"}
+    for entry in sorted(entries, key=lambda one: one["kind"] == "timers"):
+        if entry["kind"] == "attempts":
+            continue
+        record = record_of(entry, partitions, now)
+        yield record
+        if entry["kind"] == "message":
+            paths = [(entry["id"], record["key"][len("/m/"):])]
+        else:
+            paths = [(one[2], f"t/{one[2]}/{entry['entity']}") for one in json.loads(entry["value"])["timers"]]
+        for id_, path in paths:
+            if id_ in attempts:
+                yield {**record, "key": f"/a/{path}", "value": attempts[id_], "headers": []}
+
+
 # The vectors
 
 HEAD = {
@@ -109,6 +126,15 @@ RECORDS = [
     {"kind": "message", "entity": "acme", "id": "b", "dueAt": NEW_YEAR - 1, "value": BODY, "headers": []},
     {"kind": "message", "entity": "acme", "id": "c", "dueAt": NEW_YEAR + 60000, "value": BODY, "headers": []},
     {"kind": "timers", "entity": "bolt", "value": compact({"version": 0, "timers": [[NEW_YEAR, "bill", "d", None]]})},
+]
+COUNTS = {"version": 0, "failures": 1, "caused": 1, "deaths": 0, "unfinished": 0}
+HELD = compact({**COUNTS, "journal": {"calls": [{"key": "k.0", "isChange": True, "result": "10"}], "held": "it has strayed"}})
+PAUSED = compact({**COUNTS, "postponed": {"count": 1, "until": NEW_YEAR + 3600000}})
+QUEUE = [
+    *({"kind": "attempts", "entity": "acme", "id": id_, "value": value} for id_, value in zip("abcx", (HELD, PAUSED, PAUSED, HELD))),
+    {"kind": "timers", "entity": "acme", "value": compact({"version": 0, "timers": [[NEW_YEAR - 9000, "bill", "c", None]]})},
+    {"kind": "message", "entity": "acme", "id": "a", "sentAt": NEW_YEAR - 5000, "value": BODY, "headers": []},
+    {"kind": "message", "entity": "acme", "id": "b", "dueAt": NEW_YEAR + 60000, "value": BODY, "headers": []},
 ]
 
 
@@ -135,6 +161,7 @@ def files():
         ("with terms of a topic without an id", [HEAD, {**END, "termsBelow": 0}]),
         ("with feeds", [HEAD, {**END, "feeds": FEEDS, **FED}]),
         ("live with fed topics", [HEAD, {**END, "isSnapshot": False, **FED, "wasImported": True}]),
+        ("with attempts and a time of sending", [HEAD, *QUEUE, END]),
     ):
         text = encode_file(entries)
         expect(name, read_file(text.replace("\n", "\r\n")), f"{HEAD['id']}-{text[-11:-3]}")
@@ -166,6 +193,10 @@ def records():
     written = [record_of(entry, 7, now) for entry in RECORDS]
     expect("delays", [one["key"] for one in written[4:7]], ["/m/0/a/acme", "/m/1/b/acme", "/m/59000/c/acme"])
     yield {"name": "each record", "entries": RECORDS, "partitions": 7, "now": now, "records": written}
+    written = list(queue_records(QUEUE, 7, now))
+    keys = ["/m/0/a/acme", "/a/0/a/acme", "/m/59000/b/acme", "/a/59000/b/acme", "/t/acme", "/a/t/c/acme"]
+    expect("attempts", [one["key"] for one in written], keys)
+    yield {"name": "attempts", "entries": QUEUE, "partitions": 7, "now": now, "records": written}
 
 
 def imports():

@@ -19,7 +19,7 @@ export async function hasChanged(services: Services, pass: PassOptions, tail: Ta
   for await (const records of passOver(services, tail.partition, { ...pass, from: tail.from })) {
     for (const { key, value } of records) {
       const named = key === null ? undefined : parseEntityKey(tail.fleet, key)
-      if (named === undefined) continue
+      if (named === undefined || named.kind === 'attempts') continue
       // The deletion of id records writes the state again behind their tombstones.
       if (named.kind === 'ids' && value === null) swept.add(named.entity)
       else if (named.kind !== 'state' || !swept.has(named.entity)) return true

@@ -67,14 +67,28 @@ export interface MessageEntry {
   readonly id: string
   /** Set for a timer. */
   readonly dueAt?: number | undefined
+  /** Set for any other message. Old backups lack this field. */
+  readonly sentAt?: number | undefined
   readonly value: Bytes
   readonly headers: readonly (readonly [name: string, value: Bytes | null])[]
+}
+
+/**
+ * The record of attempts of the message or timer with this id. It is a kind and no field, because a reader skips
+ * unknown fields, and would then repeat the message's inner calls.
+ */
+export interface AttemptsEntry {
+  readonly kind: 'attempts'
+  readonly entity: string
+  readonly id: string
+  readonly value: Bytes
 }
 
 /** An entry that becomes one record of the state topic. */
 export type RecordEntry =
   | StateEntry
   | MessageEntry
+  | AttemptsEntry
   | (WithIds & { readonly kind: 'ids'; readonly number: number })
   | { readonly kind: 'timers'; readonly entity: string; readonly value: Bytes }
 
@@ -140,9 +154,11 @@ const checksByKind: Readonly<Record<Entry['kind'], Checks>> = {
     entity: isText,
     id: isMessageId,
     dueAt: optional(isNumber),
+    sentAt: optional(isNumber),
     value: isBytes,
     headers: listOf((pair) => Array.isArray(pair) && isText(pair[0]) && (pair[1] === null || isBytes(pair[1]))),
   },
+  attempts: { entity: isText, id: isMessageId, value: isBytes },
   timers: { entity: isText, value: isBytes },
   again: { entity: isText },
   end: {

@@ -46,6 +46,13 @@ export interface HeldTarget {
   brokerNow(): number
 }
 
+export interface ImportedMessages {
+  /** Reads the messages that were committed since the last call. Throws as `passOver`. */
+  read(): Promise<void>
+  /** Undefined unless `read` has found the message. */
+  dueAt(entity: string, id: string): number | undefined
+}
+
 export class ImportTarget {
   readonly topic: string
   readonly #client: ClientInternals
@@ -120,23 +127,28 @@ export class ImportTarget {
     }
   }
 
-  /** Reads the messages that the topic has. Returns a lookup of their due times. Throws as `passOver`. */
-  async importedMessages({ partitions }: HeldTarget): Promise<(entity: string, id: string) => number | undefined> {
+  importedMessages({ partitions }: HeldTarget): ImportedMessages {
     const { services, closing: signal } = this.#client
     const { fleet, timeoutMs } = this.#options
     const { topic } = this
     const dueTimes = new KeyHashTable(Math.floor(services.runtime.random() * 2 ** 31))
     const keyOf = (entity: string, id: string): Uint8Array => Buffer.from(`${id}/${entity}`)
     const pass = { topic, subject: { fleet }, signal, limit: limitOfWaits(this.#client, topic, timeoutMs) }
-    for (let partition = 0; partition < partitions; partition++) {
-      for await (const records of passOver(services, partition, pass)) {
-        for (const { key, timestamp } of records) {
-          const message = key && parseMessageKey(fleet, key)
-          if (message) dueTimes.set(keyOf(message.entity, message.id), Number(timestamp) + message.afterMs)
+    const positions = new Map<number, bigint>()
+    return {
+      dueAt: (entity, id) => (positions.size === 0 ? undefined : dueTimes.get(keyOf(entity, id))),
+      async read() {
+        for (let partition = 0; partition < partitions; partition++) {
+          for await (const records of passOver(services, partition, { ...pass, from: positions.get(partition) })) {
+            for (const { key, timestamp, offset } of records) {
+              const message = key && parseMessageKey(fleet, key)
+              if (message) dueTimes.set(keyOf(message.entity, message.id), Number(timestamp) + message.afterMs)
+              positions.set(partition, offset + 1n)
+            }
+          }
         }
-      }
+      },
     }
-    return (entity, id) => dueTimes.get(keyOf(entity, id))
   }
 
   /**

@@ -4,7 +4,8 @@
  * The import checks the whole file before it writes. It then writes as the leader of a role, so a second import waits,
  * and an interrupted one cannot write beside its rerun.
  */
-import { coordinationError, isCoordinationError } from '../../base/errors.js'
+import { coordinationError, isCoordinationError, retriableError } from '../../base/errors.js'
+import { sleep } from '../../base/runtime.js'
 import {
   Call,
   type ClientInternals,
@@ -56,6 +57,10 @@ const firstLeaseMs = 10_000
 /** A quota can pause a client for longer than a lease. The import then goes on under the next one. */
 const leasesMs = [firstLeaseMs, 60_000, 300_000]
 
+/** The named timers of so many entities may wait in memory for the new times of earlier messages. */
+const maxWaiting = 10_000
+const markerPauseMs = 50
+
 /** The role's name begins as those of members do, so that the same ACLs cover it. */
 export function importRole(fleet: string): string {
   return `${fleet}//import`
@@ -101,7 +106,7 @@ export async function importFleet(
     try {
       const held = await target.hold()
       if (!held.isResumed || held.topicId !== committed.topicId) committed = { topicId: held.topicId, entries: 0 }
-      const writing = { internals, leadership, target, held, text, backup, committed, onProgress }
+      const writing = { internals, leadership, target, held, text, backup, committed, timeoutMs, onProgress }
       const counts = await writeRecords(writing).catch((error: unknown) => {
         failure = unfinishedError(error, target.topic)
         if (!isLate(error, leadership)) throw failure
@@ -155,15 +160,17 @@ interface Writing {
   readonly held: HeldTarget
   readonly text: BackupText
   readonly backup: CheckedBackup
+  readonly timeoutMs: number
   onProgress(text: string): void
 }
 
 async function writeRecords(writing: Writing): Promise<Counts> {
-  const { internals, leadership, target, held, text, backup, committed, onProgress } = writing
+  const { internals, leadership, target, held, text, backup, committed, timeoutMs, onProgress } = writing
   const { runtime } = internals.services
   const { producer } = termOf(leadership)
   onProgress('reading what an earlier run has imported')
-  const importedDueAt = held.isResumed ? await target.importedMessages(held) : () => undefined
+  const imported = target.importedMessages(held)
+  if (held.isResumed) await imported.read()
   const size = new TransactionSize(runtime, firstLeaseMs / 3)
   const rate = new ProvenRate()
   const counts = { entities: 0, messages: 0, timers: 0, dueTimers: 0 }
@@ -176,7 +183,7 @@ async function writeRecords(writing: Writing): Promise<Counts> {
     bytes += recordOverheadBytes + (record.key?.length ?? 0) + (record.value?.length ?? 0)
     for (const [, value] of record.headers) bytes += value?.length ?? 0
   }
-  const converter = new EntryRecords({ ...held, importedDueAt, take })
+  const converter = new EntryRecords({ ...held, importedDueAt: imported.dueAt, take })
   const send = async (): Promise<void> => {
     // If a later transaction could commit after this one has failed, a rerun would reorder messages.
     await last
@@ -194,20 +201,38 @@ async function writeRecords(writing: Writing): Promise<Counts> {
     messages = []
     bytes = 0
   }
+  const isFull = (): boolean => bytes >= Math.min(size.bytes, rate.bytes)
+  const commitAll = async (): Promise<void> => {
+    if (messages.length > 0) await send()
+    await last
+  }
+  const writeWaiting = async (): Promise<void> => {
+    await commitAll()
+    // A commit returns before its markers are written, so the first read may miss its records.
+    for (let waitedMs = 0; converter.waiting > 0; waitedMs += markerPauseMs) {
+      if (waitedMs > timeoutMs) throw retriableError(`Its committed messages were not readable after ${timeoutMs} ms`)
+      if (waitedMs > 0) await sleep(runtime, markerPauseMs)
+      await imported.read()
+      while (converter.takeWaiting()) if (isFull()) await send()
+    }
+  }
   for await (const { entries, line } of recordEntries(text, backup)) {
     const now = held.brokerNow()
     onProgress(`importing line ${line} of ${backup.lines} (${Math.floor((100 * line) / backup.lines)} %)`)
     for (const entry of entries) {
+      const pauseMs = converter.pauseBefore(entry)
+      if (pauseMs !== undefined) await commitAll().then(() => sleep(runtime, pauseMs))
       count(counts, entry, now)
       seen += 1
       // The converter must see all messages and timers to keep their order.
-      if (seen > committed.entries || entry.kind === 'message' || entry.kind === 'timers') converter.add(entry)
-      if (bytes >= Math.min(size.bytes, rate.bytes)) await send()
+      if (seen > committed.entries || (entry.kind !== 'state' && entry.kind !== 'ids')) converter.add(entry)
+      if (isFull()) await send()
+      if (converter.waiting >= maxWaiting) await writeWaiting()
     }
   }
   converter.end()
-  if (messages.length > 0) await send()
-  await last
+  await writeWaiting()
+  await commitAll()
   return counts
 }
 

@@ -10,7 +10,7 @@ import { type PassOptions, passOver, type Services, type TimedRecord } from '../
 import type { FleetName } from '../../format/fleet/names.js'
 import { keyPartition } from '../../format/partition.js'
 import { retryListOffset } from '../../kafka/requests/at-leader.js'
-import { entryText } from './entries.js'
+import { entryText, type RecordEntry } from './entries.js'
 import { type CutOptions, PartitionCut } from './partition-cut.js'
 import { entryOf, isHousekeeping, parseEntityKey } from './record-entries.js'
 
@@ -20,23 +20,22 @@ export interface PartitionSource extends Pick<CutOptions, 'tailer' | 'deadline'>
   readonly fleet: FleetName
   /** The count by which keys are placed. */
   readonly partitions: number
-  /** How many characters of timers' values may wait in memory to be exported. Any more take further passes. */
+  /** How many characters of messages and timers may wait in memory to be exported. Any more take further passes. */
   readonly timerCharacters: number
   /** Called for a record that belongs to no entity, or lies in another partition than its entity. */
   other(record: TimedRecord): void
 }
 
-interface SavedTimer {
+/** The line of a message, of timers or of attempts. It waits until its entity's lines can be sorted. */
+interface QueueLine {
   readonly entity: string
-  readonly dueAt: number
+  readonly rank: number
   readonly offset: number
   readonly characters: number
   text: string | undefined
 }
 
 const maxRounds = 20
-/** Puts the record of an entity's named timers before its other timers. */
-const beforeAll = -1
 /** Replaces the offset of a key whose record was read. */
 const found = Number.POSITIVE_INFINITY
 
@@ -89,7 +88,8 @@ async function* cutEntries(
 ): AsyncGenerator<readonly string[], ReadonlySet<string>> {
   const { fleet, partitions, timerCharacters } = source
   const { offsets } = cut
-  const timers: SavedTimer[] = []
+  const queued: QueueLine[] = []
+  const lastSentAt = new Map<string, number>()
   let held = 0
   for await (const records of recordsUpTo(source, partition, offsets.size === 0 ? -1 : offsets.highest)) {
     const texts: string[] = []
@@ -107,12 +107,12 @@ async function* cutEntries(
       const entry = entryOf(cut, named, record)
       if (entry === undefined) continue
       const text = entryText(entry)
-      const dueAt = entry.kind === 'message' ? entry.dueAt : entry.kind === 'timers' ? beforeAll : undefined
-      if (dueAt === undefined) texts.push(text)
+      const rank = rankOf(entry, lastSentAt)
+      if (rank === undefined) texts.push(text)
       else {
         held += text.length
         const { entity } = entry
-        timers.push({ entity, dueAt, offset, characters: text.length, text: held > timerCharacters ? undefined : text })
+        queued.push({ entity, rank, offset, characters: text.length, text: held > timerCharacters ? undefined : text })
       }
     }
     if (texts.length > 0) yield texts
@@ -122,25 +122,38 @@ async function* cutEntries(
     const named = parseEntityKey(fleet, key)
     if (named !== undefined) lacking.add(named.entity)
   }
-  // An import can keep the order of an entity's timers only if they come together, the earliest first.
-  timers.sort((a, b) => (a.entity === b.entity ? a.dueAt - b.dueAt : a.entity < b.entity ? -1 : 1))
-  for (const window of windowsOf(timers, timerCharacters)) {
+  // An import can keep the order of an entity's messages and timers only if they come together, the earliest first.
+  queued.sort((a, b) => (a.entity === b.entity ? a.rank - b.rank : a.entity < b.entity ? -1 : 1))
+  for (const window of windowsOf(queued, timerCharacters)) {
     await readTexts(source, partition, cut, window)
     yield window.flatMap(({ text }) => text ?? [])
-    for (const timer of window) {
-      if (timer.text === undefined) lacking.add(timer.entity)
-      timer.text = undefined
+    for (const line of window) {
+      if (line.text === undefined) lacking.add(line.entity)
+      line.text = undefined
     }
   }
   return lacking
 }
 
-function* windowsOf(timers: readonly SavedTimer[], limit: number): Generator<readonly SavedTimer[]> {
+/** Orders an entity's attempts, then its named timers, and then its messages as its owner would run them. */
+function rankOf(entry: RecordEntry, lastSentAt: Map<string, number>): number | undefined {
+  if (entry.kind === 'attempts') return -2
+  if (entry.kind === 'timers') return -1
+  if (entry.kind !== 'message') return undefined
+  // A timer runs after a message of the same millisecond.
+  if (entry.dueAt !== undefined) return entry.dueAt + 0.5
+  // Undelayed messages keep the order of the log, even if a broker's clock was behind.
+  const sentAt = Math.max(entry.sentAt ?? 0, lastSentAt.get(entry.entity) ?? 0)
+  lastSentAt.set(entry.entity, sentAt)
+  return sentAt
+}
+
+function* windowsOf(lines: readonly QueueLine[], limit: number): Generator<readonly QueueLine[]> {
   let [start, characters] = [0, 0]
-  for (const [index, timer] of timers.entries()) {
-    characters += timer.characters
-    if (characters < limit && index < timers.length - 1) continue
-    yield timers.slice(start, index + 1)
+  for (const [index, line] of lines.entries()) {
+    characters += line.characters
+    if (characters < limit && index < lines.length - 1) continue
+    yield lines.slice(start, index + 1)
     start = index + 1
     characters = 0
   }
@@ -150,16 +163,16 @@ async function readTexts(
   source: PartitionSource,
   partition: number,
   cut: PartitionCut,
-  timers: readonly SavedTimer[],
+  lines: readonly QueueLine[],
 ): Promise<void> {
-  const unread = timers.filter(({ text }) => text === undefined).sort((a, b) => a.offset - b.offset)
-  const byOffset = new Map(unread.map((timer) => [timer.offset, timer]))
+  const unread = lines.filter(({ text }) => text === undefined).sort((a, b) => a.offset - b.offset)
+  const byOffset = new Map(unread.map((line) => [line.offset, line]))
   for await (const records of recordsUpTo(source, partition, unread.at(-1)?.offset ?? -1, unread[0]?.offset)) {
     for (const record of records) {
-      const timer = byOffset.get(Number(record.offset))
-      const named = timer && record.key && parseEntityKey(source.fleet, record.key)
+      const line = byOffset.get(Number(record.offset))
+      const named = line && record.key && parseEntityKey(source.fleet, record.key)
       const entry = named && entryOf(cut, named, record)
-      if (timer && entry) timer.text = entryText(entry)
+      if (line && entry) line.text = entryText(entry)
     }
   }
 }

@@ -26,7 +26,7 @@ function once(matches: (text: string) => boolean, act: () => Promise<unknown>): 
   }
 }
 
-test('leaves out watermarks, attempts, and all that is stopped, void, discarded or misplaced', async () => {
+test('leaves out watermarks, mere announcements, and all that is stopped, void, discarded or misplaced', async () => {
   const { client } = await member('first')
   const topicId = topicIdOf(internalsOf(client).services.cluster, stateTopic) ?? ''
   await clock.settle(client.close())
@@ -55,8 +55,8 @@ test('leaves out watermarks, attempts, and all that is stopped, void, discarded 
   expect(skipped).toBe(2)
   expect(recordsOf(text)).toMatchObject([
     ...[a, c, d].map((entity) => ({ kind: 'state', entity })),
-    { kind: 'message', id: 'kept' },
     { kind: 'timers', entity: a, value: timers('two') },
+    { kind: 'message', id: 'kept' },
   ])
 })
 
@@ -158,10 +158,10 @@ test('lists an entity again whose record is compacted between the two passes', a
   })
   const { text } = await exported({ isLive: true, write: once(isHead, async () => (hasBegun = true)) })
   await overtaken
-  expect(recordsOf(text).map(({ kind }) => kind)).toEqual(['message', 'again', 'message', 'state', 'message'])
+  expect(recordsOf(text).map(({ kind }) => kind)).toEqual(['message', 'again', 'state', 'message', 'message'])
   expect(await imported(text)).toMatchObject({ entities: 1, messages: 2 })
   const values = cluster
     .committed(copyTopic)
     .flatMap(({ key, value }) => (String(key).endsWith(name) ? String(value) : []))
-  expect(values).toEqual([body, '{"balance":2}', '{"version":0,"body":2}'])
+  expect(values).toEqual(['{"balance":2}', body, '{"version":0,"body":2}'])
 })

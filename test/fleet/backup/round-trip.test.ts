@@ -40,7 +40,7 @@ async function fillOriginal() {
     const text = Buffer.from(['{"é":"\\\\"}', '\ufeff\ufffd', 'plain'][below(3)] ?? '')
     const bytes = below(2) === 0 ? text : Buffer.from(clock.randomBytes(1 + below(40)))
     const [id, result] = [`id-${label}`, 'ü'.repeat(below(3) * 200)]
-    const afterMs = [0, 0, 1 + below(20_000), 50_000 + below(3) * 10_000][below(4)] ?? 0
+    const afterMs = [0, 0, 1 + below(500), 1 + below(20_000), 50_000 + below(3) * 10_000][below(5)] ?? 0
     const isNamed = afterMs > 0 && below(3) === 0
     await using handle = await fleet.open(entity)
     const dueAt = await handle.update(
@@ -133,18 +133,14 @@ test.each([1, 2, 3, 4])('a copy has the states, ids, messages and timers of its 
 
   expect(received).toHaveLength(sent.length)
   for (const entity of names) {
-    for (const isTimer of [false, true]) {
-      const wanted = sent.filter((one) => one.entity === entity && (one.kind !== 'message') === isTimer)
-      if (isTimer) wanted.sort((a, b) => a.dueAt - b.dueAt)
-      const got = received.filter(({ label }) => wanted.some((one) => one.label === label))
-      expect(got.map(({ label }) => label)).toEqual(wanted.map(({ label }) => label))
-      for (const [index, { dueAt }] of wanted.entries()) {
-        expect(got[index]?.entity).toBe(entity)
-        expect(got[index]?.at).toBeGreaterThanOrEqual(dueAt)
-        // A named timer keeps 2 s away from an overdue timer before it.
-        const latest = isTimer ? joinedAt + 2_000 * index : joinedAt
-        expect(got[index]?.at).toBeLessThan(Math.max(dueAt, latest) + slackMs)
-      }
+    // A message runs before a timer of the same millisecond.
+    const rankOf = ({ kind, dueAt }: Sent): number => dueAt + (kind === 'message' ? 0 : 0.5)
+    const wanted = sent.filter((one) => one.entity === entity).sort((a, b) => rankOf(a) - rankOf(b))
+    const got = received.filter((one) => one.entity === entity)
+    expect(got.map(({ label }) => label)).toEqual(wanted.map(({ label }) => label))
+    for (const [index, { dueAt }] of wanted.entries()) {
+      expect(got[index]?.at).toBeGreaterThanOrEqual(dueAt)
+      expect(got[index]?.at).toBeLessThan(Math.max(dueAt, joinedAt) + slackMs)
     }
   }
 })

@@ -47,7 +47,10 @@ export const backupChecks: Checks = {
       written.push({ partition, key: String(key), value: value && hex(value), headers: inHex })
     }
     const converter = new EntryRecords({ partitions, brokerNow: () => now, importedDueAt: () => undefined, take })
-    for (const entry of entries) converter.add(entry)
+    for (const entry of entries) {
+      converter.pauseBefore(entry)
+      converter.add(entry)
+    }
     converter.end()
     same(written, records)
   },
