@@ -2,7 +2,7 @@
 import { staleReplicaRunbook } from '../base/retention.js'
 import type { FleetKey, UnknownFleetKey } from '../format/fleet/key.js'
 import { decodeLoadRow } from '../format/fleet/load.js'
-import { type MessageReport, stoppedText, stuckText } from '../format/fleet/message-report.js'
+import { type MessageReport, stoppedText, stuckAdvice, stuckText } from '../format/fleet/message-report.js'
 import { isTombstone } from '../format/tombstone.js'
 import type { Judgement } from './finding.js'
 
@@ -36,8 +36,7 @@ function ofStuck({ fleet, member, report: { stuck, stuckMessages } }: Reported):
     severity: 'warning',
     found: `in the fleet '${fleet}', '${member}' has ${stuck} stuck ${stuck === 1 ? 'entity' : 'entities'}. ${stuckText(message)}`,
     wanted: 'no message that keeps failing',
-    remedy:
-      'correct the cause, or use `mandate fleet discard`; see docs/operations/runbooks.md#a-message-keeps-failing',
+    remedy: `${stuckAdvice(fleet, message)}; see docs/operations/runbooks.md#a-message-keeps-failing`,
   }))
 }
 

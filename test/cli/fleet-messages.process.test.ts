@@ -19,7 +19,7 @@ const run = (typed: string) => mandate(['fleet', ...typed.split(' '), '-b', brok
 beforeAll(async () => {
   broker = await startDevBroker()
   client = new CoordinationClient({ kafka: kafkaAt(broker.bootstrap), memberId: 'pod', logger: silentLogger })
-  await client.prepareTopic({ durable: ['accounts', 'odd'], statePartitions: 1, placement: 'partition' })
+  await client.prepareTopic({ durable: ['accounts', 'odd', 'orders'], statePartitions: 1, placement: 'partition' })
 })
 
 afterAll(async () => {
@@ -59,10 +59,12 @@ test('names a stuck entity, whose later messages go on after a discard', async (
   expect(stderr).toContain('2 of 3 pending messages')
 
   const line = new RegExp(`The message ${id} to 'acme' has failed \\d+ times: Broken \\\\u\\{1b\\}\\[2J$`, 'm')
-  for (const typed of ['messages accounts', 'show accounts', 'show accounts acme']) {
-    expect(await run(`${typed} -o table`)).toMatchObject({ code: 0, stdout: expect.stringMatching(line) })
+  expect(await run('messages accounts -o table')).toMatchObject({ code: 0, stdout: expect.stringMatching(line) })
+  const named = new RegExp(`The message ${id} to 'acme' has failed \\d+ times: Error[;\n].*mandate fleet messages`, 's')
+  for (const typed of ['show accounts', 'show accounts acme']) {
+    expect(await run(`${typed} -o table`)).toMatchObject({ code: 0, stdout: expect.stringMatching(named) })
   }
-  expect((await mandate(['doctor', '-o', 'table', '-b', broker.bootstrap.join()])).stdout).toMatch(line)
+  expect((await mandate(['doctor', '-o', 'table', '-b', broker.bootstrap.join()])).stdout).toMatch(named)
 
   const request = { schemaVersion: 1, fleet: 'accounts', request: 'discard', entity: 'acme', id, outcome: 'discarded' }
   expect(JSON.parse((await run(`discard accounts acme ${id} --wait-ms 60000`)).stdout)).toEqual(request)
@@ -70,6 +72,21 @@ test('names a stuck entity, whose later messages go on after a discard', async (
   expect(received).toEqual(['good'])
   const again = await run(`discard accounts acme ${id}`)
   expect(again).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining(`No message '${id}' is pending`) })
+})
+
+test('shows a held message with its reason and both commands', async () => {
+  const [entity, held] = ["O'Neil", 'it has strayed: \u001b[2J']
+  const attempts = { version: 0, failures: 1, caused: 1, deaths: 0, unfinished: 0, journal: { calls: [], held } }
+  const messages = [
+    { key: `/m/0/first/${entity}`, value: '{"version":0,"body":1}' },
+    { key: `/a/0/first/${entity}`, value: JSON.stringify(attempts) },
+  ]
+  await (await client.acquire('shop')).send({ topic: '__coordination_fleet-orders', messages })
+  expect(JSON.parse((await run('messages orders')).stdout).messages).toMatchObject([{ id: 'first', held }])
+  const { stdout } = await run('messages orders -o table')
+  expect(stdout).toContain("The message first to 'O'Neil' is held, because it has strayed: \\u{1b}[2J\n")
+  for (const choice of ['keep', 'repeat'])
+    expect(stdout).toContain(`\`mandate fleet retry orders 'O'\\''Neil' --inner-calls ${choice}\``)
 })
 
 test('lists what cannot be decoded, shortens bodies only in the table, and lets no text control a terminal', async () => {

@@ -4,7 +4,6 @@ import { createServer as createTlsServer } from 'node:https'
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { describe, expect, test } from 'vitest'
 import type { FailedMethod, MethodTurn } from '../../src/entities/index.js'
-import { stuckText } from '../../src/format/fleet/message-report.js'
 import { selfSignedCertificate } from '../support/certificate.js'
 import { createTopics, write } from '../support/input-topic.js'
 import { clock, cluster, record, values } from '../support/memory.js'
@@ -99,13 +98,10 @@ describe.each(inputs)('%s', (_name, thrown, error, pattern) => {
     const accounts = await served()
     await send(accounts, failing())
     await clock.advance(60_000)
-    const { stuckMessages } = await clock.settle(accounts.fleet.backlog())
-    expect(stuckMessages).toMatchObject([{ error, reason }])
     expect(await clock.settle(accounts.get('bob').inbox())).toMatchObject({ error, reason })
     expect(await clock.settle(accounts.fleet.messages('bob'))).toMatchObject({ messages: [{ error, reason }] })
-    for (const text of [stuckMessages.map(stuckText).join(), accounts.fleet.health().problem]) {
-      expect(text).toContain(stuckMessages[0]?.reason)
-    }
+    const { reason: stored } = await clock.settle(accounts.get('bob').inbox())
+    expect(accounts.fleet.health().problem).toContain(stored)
   })
 })
 

@@ -25,6 +25,7 @@ const names: Readonly<Record<string, string>> = {
   'overview.js': javascript,
   'role-page.js': javascript,
   'runs.js': javascript,
+  'stuck-queues.js': javascript,
   'table.js': javascript,
   'text.js': javascript,
 }

@@ -75,7 +75,10 @@ const fleetRoutes: ReadonlyMap<string, FleetRoute> = new Map<string, FleetRoute>
       // The console has no authentication, so it gives no body away.
       return {
         total,
-        messages: messages.map(({ id, dueAt, sender, body }) => ({ id, dueAt, sender, method: methodIn(body) })),
+        messages: messages.map(({ id, dueAt, sender, body, error, reason, held }) => ({
+          ...{ id, dueAt, sender, method: methodIn(body) },
+          ...{ error, reason, held },
+        })),
       }
     },
   ],

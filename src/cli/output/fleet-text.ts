@@ -65,7 +65,7 @@ function messageLines({ memberId, messages }: MemberStatus): readonly string[] {
     `Pending messages of ${memberId}: ${pending}${overdue}.`,
     ...(named === '' ? [] : [`Entities of ${memberId} with the longest queues: ${named}.`]),
     ...(paused > 0 ? [`${waiting}; \`mandate fleet messages\` shows why.`] : []),
-    ...stuckMessages.map(stuckText),
+    ...stuckMessages.map((message) => `${stuckText(message)}; \`mandate fleet messages\` shows why.`),
     ...(unnamed > 0 ? [`More stuck entities of ${memberId}: ${unnamed}; use \`mandate fleet messages\`.`] : []),
     ...(stopped > 0 ? [`${memberId}: ${stoppedText(stopped)}; use \`mandate fleet messages\`.`] : []),
   ]

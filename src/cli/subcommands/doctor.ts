@@ -4,7 +4,7 @@
 import { bytesText } from '../../client/internals.js'
 import type { VerifyFinding, VerifySeverity } from '../../index.js'
 import { type ExitStatus, exitCodes, usageError } from '../exit-codes.js'
-import { printable } from '../output/printable.js'
+import { printable, printableCommand } from '../output/printable.js'
 import { withProgress } from '../output/progress.js'
 import { openOutput, tableText } from '../output/results.js'
 import { inShellWords } from '../output/shell-words.js'
@@ -72,7 +72,7 @@ function findingText({ severity, code, found, why, wanted, remedy, command, ...p
     `  found   ${printable(found)}`,
     `  why     ${why}`,
     `  wanted  ${printable(wanted)}`,
-    `  fix     ${printable(remedy)}`,
-    ...(command === undefined ? [] : [`          ${printable(command)}`]),
+    `  fix     ${printableCommand(remedy)}`,
+    ...(command === undefined ? [] : [`          ${printableCommand(command)}`]),
   ].join('\n')
 }

@@ -3,7 +3,7 @@
  * moves, without joining.
  */
 import { Fleet } from '../../fleet/index.js'
-import { stuckText } from '../../format/fleet/message-report.js'
+import { stuckAdvice, stuckText } from '../../format/fleet/message-report.js'
 import { exitCodes } from '../exit-codes.js'
 import { entityChangeLine, entityTable, membersTable, planTable } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
@@ -27,7 +27,8 @@ export async function showFleet(name: string, entity: string | undefined, flags:
       const { stuck = 0, stuckMessages = [] } =
         members.find(({ memberId }) => memberId === status.owner)?.messages ?? {}
       const stuckMessage = stuckMessages.find((message) => message.entity === status.entity)
-      const text = [entityTable(status), ...(stuckMessage ? [printable(stuckText(stuckMessage))] : [])].join('\n')
+      const trouble = stuckMessage ? [printable(stuckText(stuckMessage)), stuckAdvice(name, stuckMessage)] : []
+      const text = [entityTable(status), ...trouble].join('\n')
       output.print({ document: { fleet: name, ...status, stuckMessage }, text })
       if (stuckMessage === undefined && stuck > stuckMessages.length) {
         printMessage(

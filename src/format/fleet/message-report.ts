@@ -1,11 +1,12 @@
 /** The report of pending and stuck messages in a member's load row. `golden-vectors/fleet.md` describes it. */
 import { failureText } from '../../base/thrown.js'
+import { discardAdvice, fleetCommand, releaseAdvice } from '../../base/waiting-advice.js'
 import { type ByteReader, byteWriter, readInt64, utf8, writeBytes, writeInt64, writeString } from '../bytes.js'
 import { readName, readText } from '../names.js'
 import { errorTextOf } from './attempts.js'
 import { atLeast } from './tagged-fields.js'
 
-/** A message that has failed three times, or has ended a process. The later messages of its entity wait for it. */
+/** A message that has failed three times, has ended a process, or is held. Its entity's later messages wait for it. */
 export interface StuckMessage {
   /** The name of the entity that is to receive the message. */
   readonly entity: string
@@ -15,12 +16,12 @@ export interface StuckMessage {
   readonly method?: string
   /** How many attempts to receive the message have failed, at least. */
   readonly attempts: number
-  /** The first 300 characters of the last error's message. It may hold your users' data. */
-  readonly error: string
   /**
-   * The first 300 characters of that error's code and causes, such as `connect ECONNREFUSED 10.0.0.7:443`. Absent if it
-   * has none.
+   * The name of the last error, such as `TypeError`, or `it is held`. Every fleet can read this report, so only
+   * `Fleet.messages` has the error's text.
    */
+  readonly error: string
+  /** The code of that error or of its cause, such as `ECONNREFUSED`. Absent if it has none. */
   readonly reason?: string
 }
 
@@ -63,6 +64,9 @@ export interface MessageReport {
 
 type NamedMessage = Pick<StuckMessage, 'entity' | 'id'> & { readonly method?: string | undefined }
 type DueReport = Pick<MessageReport, 'due' | 'mostDue' | 'paused'>
+
+/** The `error` of a held message. No error's name is reported with a space. */
+export const heldError = 'it is held'
 
 const maxMostDue = 5
 const counts = ['pending', 'overdueMs', 'lagMs', 'stuck', 'stopped', 'partitions'] as const
@@ -167,7 +171,16 @@ export function mostDueOf(entities: readonly DueEntity[], most: number = maxMost
 
 /** A sentence without its full stop, for people. */
 export function stuckText({ attempts, ...message }: StuckMessage): string {
+  if (message.error === heldError) return `The message ${messageText(message)} is held`
   return `The message ${messageText(message)} has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${failureText(message)}`
+}
+
+/** What the reader of a report can do about its stuck message. It has no full stop. */
+export function stuckAdvice(fleet: string, { entity, id, error }: StuckMessage): string {
+  const listing = fleetCommand('messages', [fleet, entity])
+  return error === heldError
+    ? `${listing} shows why. ${releaseAdvice(fleet, entity)}`
+    : `${listing} shows the error's text. Correct the cause. ${discardAdvice(fleet, entity, id)}`
 }
 
 /** A sentence without its full stop, for people. */

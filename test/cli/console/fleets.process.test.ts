@@ -6,6 +6,7 @@ import { systemRuntime } from '../../../src/base/runtime.js'
 import { startConsole } from '../../../src/cli/console/server.js'
 import { internalsOf } from '../../../src/client/internals.js'
 import type { MethodTurn } from '../../../src/entities/index.js'
+import { defineEntity } from '../../../src/entities/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { durableFleets } from '../../../src/fleet/observe/durable-fleets.js'
 import { CoordinationClient } from '../../../src/index.js'
@@ -109,6 +110,40 @@ describeWithChromium('the console', () => {
     expect(await page.until(`${texts('#fleet-troubles .banner')}[0]`)).toMatch(/^Stopped messages: 1\./)
   })
 
+  test('shows a held message with its reason and both commands', async () => {
+    const client = new CoordinationClient({ kafka: new MemoryCluster(), memberId: 'pod-a', logger: silentLogger })
+    onTestFinished(() => client.close({ timeoutMs: 0 }))
+    const Card = defineEntity({
+      name: 'cards',
+      partitions: 1,
+      initial: () => ({ sum: 0 }),
+      methods: { charge: (card, amount: number) => (card.sum += amount) },
+    })
+    const Order = defineEntity({
+      name: 'orders',
+      partitions: 1,
+      initial: () => ({}),
+      methods: {
+        async place(_order, _input: null, turn) {
+          for (const amount of [10, -10]) await turn.of(Card).get('ann').charge(amount)
+          throw new Error(`No carrier ${markup}`)
+        },
+      },
+    })
+    for (const definition of [Card, Order]) await definition.serve({ client })
+    await (await client.acquire('shop')).send(Order.message("O'Neil").place(null))
+    const chromium = await Chromium.start()
+    onTestFinished(() => chromium.close())
+    const page = await chromium.open(`${await consoleOf(client)}?fleet=orders`)
+    const held = /^The message \w+ \(place\) to O'Neil is held, because .*No carrier <img src=x>/
+    await page.until(`${held}.test(${texts('#fleet-troubles .banner')}[0])`)
+    expect(await page.evaluate(texts('#fleet-troubles code'))).toEqual(
+      ['keep', 'repeat'].map((choice) => `mandate fleet retry orders 'O'\\''Neil' --inner-calls ${choice}`),
+    )
+    if (process.env.SCREENSHOTS) await page.screenshot(`${process.env.SCREENSHOTS}/held.png`)
+    expect(page.complaints).toEqual([])
+  })
+
   test('names a stuck message with its error as text, and shows the fleet as unserved when its member has left', async () => {
     const kafka = new MemoryCluster()
     function clientOf(memberId: string): CoordinationClient {
@@ -137,14 +172,14 @@ describeWithChromium('the console', () => {
     await picture('stuck-overview')
     await page.evaluate("document.querySelector('#fleet-findings a').click()")
     const named = /^The message \w+ to acme has failed \d+ times: No account <img src=x>Correct/
-    expect(await page.until(`${troubles}[0]`)).toMatch(named)
+    await page.until(`${named}.test(${troubles}[0])`)
     expect(await page.evaluate(texts('#fleet-troubles code'))).toEqual([
       'mandate fleet messages accounts acme',
       `mandate fleet discard accounts acme ${stuck}`,
     ])
     await picture('stuck-fleet')
     await page.evaluate("document.querySelector('#fleet-troubles a').click()")
-    expect(await page.until(`${texts('#fleet-title')}[0] === 'acme in accounts' && ${troubles}[0]`)).toMatch(named)
+    await page.until(`${texts('#fleet-title')}[0] === 'acme in accounts' && ${named}.test(${troubles}[0])`)
     await page.until(`${troubles}[1].startsWith('Messages and timers behind it: 2,')`)
     expect(await page.evaluate(texts('#fleet-troubles li'))).toEqual(
       behind.map((id) => expect.stringContaining(`${id} from feeder`)),

@@ -41,10 +41,10 @@ describe('a message that keeps failing', () => {
     const [message] = await listed()
     expect(message).toMatchObject(failure)
     const id = message?.id ?? ''
-    const report = { pending: 1, lagMs: 0, stuck: 1, stuckMessages: [{ ...failure, id }], partitions }
+    const report = { pending: 1, lagMs: 0, stuck: 1, stuckMessages: [{ ...failure, id, error: 'Error' }], partitions }
     expect(await backlog()).toMatchObject({ ...report, overdueMs: expect.toSatisfy((ms: number) => ms > 5_000) })
     expect(await clock.settle(outsider().members())).toMatchObject([{ load: 0, messages: report }])
-    const found = expect.stringMatching(`'wallets'.* ${id} to '${name}' has failed \\d+ times: Broken$`)
+    const found = expect.stringMatching(`'wallets'.* ${id} to '${name}' has failed \\d+ times: Error$`)
     expect(await findings()).toMatchObject([{ severity: 'warning', found }])
 
     await clock.settle(outsider().discard(name, id))
@@ -59,7 +59,9 @@ describe('a message that keeps failing', () => {
     await clock.advance(12_000)
     const { stuck, stuckMessages } = await backlog()
     expect(stuck).toBe(30)
-    expect(stuckMessages.map(({ error }) => error)).toEqual(Array(10).fill(`\ufffd${'😀'.repeat(299)}`))
+    expect(stuckMessages.map(({ error }) => error)).toEqual(Array(10).fill('Error'))
+    const { messages } = await clock.settle(outsider().messages(names[0] ?? ''))
+    expect(messages).toMatchObject([{ error: `\ud800${'😀'.repeat(299)}` }])
   })
 
   test('is listed with its attempts while no member runs, and a record that cannot be decoded counts as none', async () => {

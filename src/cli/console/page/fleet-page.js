@@ -5,6 +5,7 @@
 import { banner, entitiesContent, entityContent, link, membersContent } from './fleet-tables.js'
 import { messagesIn } from './members.js'
 import { byId, make, setText } from './overview.js'
+import { StuckQueues } from './stuck-queues.js'
 import { fillTable, setChildren } from './table.js'
 import { linkToFleet, shownName } from './text.js'
 
@@ -23,10 +24,10 @@ export class FleetPage {
    */
   #history
   /**
-   * A queue costs a read of a whole partition, so it is read once for each stuck message.
-   * @type {{ id: string, queue: import('./fleet-tables.js').Queue } | undefined}
+   * The queues of the page that is shown.
+   * @type {StuckQueues | undefined}
    */
-  #behind
+  #queues
   /**
    * What is shown, with the filter as typed.
    * @type {Query | undefined}
@@ -37,9 +38,10 @@ export class FleetPage {
   show(query) {
     this.#asking.abort()
     this.#query = query
-    this.#behind = undefined
+    this.#queues?.close()
     if (query === undefined) return
     const { fleet } = query
+    this.#queues = new StuckQueues(fleet)
     const home = Object.assign(make('a', 'Overview'), { href: '/' })
     setChildren(byId('fleet-links'), [
       home,
@@ -108,7 +110,8 @@ export class FleetPage {
       const isName = page.partitions !== undefined && entity !== '' && !entity.startsWith('/')
       return entitiesContent(query, page, isName ? await ask('entity', { fleet, entity }) : undefined)
     }
-    if (query.entity === undefined) return membersContent(query, await ask('members'))
+    if (query.entity === undefined)
+      return membersContent(query, await ask('members'), (stuck) => this.#queues?.of(stuck))
     const status = await ask('entity')
     const members = status.partition === undefined ? [] : (await ask('members', { fleet: query.fleet })).members
     const stuck = messagesIn(members).stuckMessages.find(({ entity }) => entity === status.entity)
@@ -118,17 +121,7 @@ export class FleetPage {
       draw(entityContent(query, status, status.owner === undefined ? [] : [status], waiting))
       this.#history = { key, owners: (await ask('history')).owners }
     }
-    const { owners } = this.#history
-    if (stuck !== undefined && this.#behind?.id !== stuck.id) {
-      draw(entityContent(query, status, owners, waiting))
-      const queue = await ask('messages').then(
-        (listed) => ({ ...listed, readAt: Date.now() }),
-        (error) => ({ problem: error.message }),
-      )
-      signal.throwIfAborted()
-      this.#behind = { id: stuck.id, queue }
-    }
-    return entityContent(query, status, owners, waiting, this.#behind?.queue)
+    return entityContent(query, status, this.#history.owners, waiting, stuck && this.#queues?.of(stuck))
   }
 }
 

@@ -35,8 +35,12 @@ import { clock, commandLine, linkToFleet, shownName, stateMeanings } from './tex
  *   readonly method?: string,
  *   readonly dueAt: number,
  *   readonly sender?: string,
+ *   readonly error?: string,
+ *   readonly reason?: string,
+ *   readonly held?: string,
  * }} PendingMessage
  * @typedef {{ total: number, messages: readonly PendingMessage[], readAt: number } | { problem: string }} Queue
+ * @typedef {(stuck: import('./model.js').StuckMessage) => Queue | undefined} QueueOf
  */
 
 /** @type {Readonly<Record<string, string>>} */
@@ -49,15 +53,18 @@ const reasons = {
 }
 const termColumns = ['Owner', 'Term', 'Since', 'Why']
 const maxTroubles = 5
+/** The `error` by which a member reports a held message. */
+const heldError = 'it is held'
 const maxStuckMessages = 10
 const maxMessagesBehind = 10
 
 /**
  * @param {Query} query
  * @param {{ members: readonly Member[], isUnserved?: true }} body
+ * @param {QueueOf} queueOf
  * @returns {Content}
  */
-export function membersContent({ fleet, order }, { members, isUnserved }) {
+export function membersContent({ fleet, order }, { members, isUnserved }, queueOf) {
   const unserved = unservedIn(members)
   const troubles = [
     ...(isUnserved && members.length === 0 ? [banner('error', `${unservedText} Start a member.`)] : []),
@@ -69,7 +76,12 @@ export function membersContent({ fleet, order }, { members, isUnserved }) {
   if (unshown > 0)
     troubles.push(banner('warning', `${unshown} more members are blocked, overloaded or being decommissioned.`))
   return {
-    troubles: [...troubles, ...stuckBanners(fleet, members), ...stoppedBanners(members), ...pausedList(fleet, members)],
+    troubles: [
+      ...troubles,
+      ...stuckBanners(fleet, members, queueOf),
+      ...stoppedBanners(members),
+      ...pausedList(fleet, members),
+    ],
     summary: members.length === 0 ? 'The fleet has no member.' : sumsOf(members),
     columns: ['Member', 'State', 'Last heard', 'Load', 'Bytes/s', 'Owns', 'Weight', 'Address', 'Version', 'Location'],
     rows: [...members]
@@ -139,7 +151,7 @@ export function entityContent(
   return {
     troubles: [
       ...(isInDoubt ? [banner('warning', `Its owner is ${state}: ${stateMeanings[state]}.`)] : []),
-      ...(stuck === undefined ? [] : [stuckBanner(fleet, stuck), queuePart(stuck, queue)]),
+      ...(stuck === undefined ? [] : [stuckBanner(fleet, stuck, queue), queuePart(stuck, queue)]),
       ...((stuck ?? paused) === undefined ? [] : [commandsPart(fleet, entity, paused)]),
     ],
     summary:
@@ -174,11 +186,12 @@ export function banner(severity, ...parts) {
 /**
  * @param {string} fleet
  * @param {readonly Member[]} members
+ * @param {QueueOf} queueOf
  */
-function stuckBanners(fleet, members) {
+function stuckBanners(fleet, members, queueOf) {
   const { stuck, stuckMessages } = messagesIn(members)
   const banners = stuckMessages.slice(0, maxStuckMessages).map((message) => {
-    const element = stuckBanner(fleet, message)
+    const element = stuckBanner(fleet, message, queueOf(message))
     element.append(link('Messages behind it', { fleet, entity: message.entity }))
     return element
   })
@@ -194,19 +207,36 @@ function stoppedBanners(members) {
 }
 
 /**
+ * Without the queue, it has only the name and the code of the error.
  * @param {string} fleet
  * @param {import('./model.js').StuckMessage} message
+ * @param {Queue | undefined} queue
  */
-function stuckBanner(fleet, { entity, id, method, attempts, error, reason }) {
-  const failed = ` has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${shownName(reason && reason !== error ? `${error} (${reason})` : error)}`
+function stuckBanner(fleet, message, queue) {
+  const { entity, id, method, attempts } = message
+  const stored = queue && 'messages' in queue ? queue.messages.find((one) => one.id === id) : undefined
+  const subject = [`The message ${messageName(id, method)} to `, link(entity, { fleet, entity })]
+  if (message.error === heldError) {
+    /** @param {string} choice */
+    const release = (choice) => commandLine('mandate fleet retry', [fleet, entity], `--inner-calls ${choice}`)
+    return banner(
+      'error',
+      ...subject,
+      stored?.held === undefined ? ' is held.' : ` is held, because ${shownName(stored.held)}`,
+      make('span', 'Check the entities that it calls. If its changes there stand:', 'advice'),
+      make('code', release('keep')),
+      make('span', 'If they were undone:', 'advice'),
+      make('code', release('repeat')),
+    )
+  }
+  const { error = '', reason } = stored?.error === undefined ? message : stored
   return banner(
     'error',
-    `The message ${messageName(id, method)} to `,
-    link(entity, { fleet, entity }),
-    failed,
+    ...subject,
+    ` has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${shownName(reason && reason !== error ? `${error} (${reason})` : error)}`,
     make('span', 'Correct the cause. To see the message, its error and its next attempt:', 'advice'),
     make('code', commandLine('mandate fleet messages', [fleet, entity])),
-    make('span', 'To delete the message for good:', 'advice'),
+    make('span', 'To delete the message, which ends a repeating timer for good:', 'advice'),
     make('code', commandLine('mandate fleet discard', [fleet, entity, id])),
   )
 }

@@ -84,10 +84,12 @@ export function shownName(name) {
  * A command line to paste into a shell.
  * @param {string} command
  * @param {readonly string[]} operands
+ * @param {string[]} flags
  */
-export function commandLine(command, operands) {
-  const endOfFlags = operands.some((operand) => operand.startsWith('-')) ? ['--'] : []
-  return [command, ...endOfFlags, ...operands.map(shellWord)].join(' ')
+export function commandLine(command, operands, ...flags) {
+  const quoted = operands.map(shellWord)
+  const rest = operands.some((one) => one.startsWith('-')) ? [...flags, '--', ...quoted] : [...quoted, ...flags]
+  return [command, ...rest].join(' ')
 }
 
 /**
