@@ -144,7 +144,7 @@ test('customers that share a rate limit begin one delivery a second, also after 
   const recipe = `const posted = []
     let failures = 1
     const post = async (event) => { if (event === 2 && failures-- > 0) throw new Error('503'); posted.push(event) }
-    ${recipeOf('failing-messages.md', '### Share a rate limit')}`
+${recipeOf('failing-messages.md', '### Share a rate limit')}`
   const steps = `const methods = { send: (_state, events, turn) => turn.send(events.map((n) => Customer.message('c' + n).deliver(n))) }
     const Sender = defineEntity({ name: 'senders', initial: () => ({}), methods })
     const world = await testEntities([Limiter, Customer, Sender])
