@@ -6,6 +6,8 @@ import { defineEntity, type MethodTurn } from '../../../src/entities/index.js'
 import { commandOutcome, sendCommand } from '../../../src/fleet/operate/command.js'
 import type { EntityName } from '../../../src/format/fleet/names.js'
 import { CoordinationClient } from '../../../src/index.js'
+import { RequestFailure } from '../../../src/kafka/requests/connection.js'
+
 import { MemoryNetwork } from '../../../src/testing/memory-network.js'
 import { silentLogger } from '../../support/logger.js'
 import { clock, cluster, useCluster, withDelays } from '../../support/memory.js'
@@ -25,6 +27,12 @@ beforeAll(async () => {
   const load = (path: string) => import(pathToFileURL(projectPath('build', olderPath(lastRelease, path))).href)
   const paths = ['src/index.js', 'src/entities/index.js', 'src/testing/memory-network.js', 'src/testing/clock.js']
   released = Object.assign({}, ...(await Promise.all(paths.map(load))))
+  // The cluster is of this build, so the release has to take its failures for its own.
+  const older = await load('src/kafka/requests/connection.js')
+  const isFailure = (error: unknown): boolean =>
+    error instanceof RequestFailure ||
+    Object.prototype.isPrototypeOf.call(older.RequestFailure.prototype, Object(error))
+  Object.defineProperty(older.RequestFailure, Symbol.hasInstance, { value: isFailure })
 }, 300_000)
 
 async function member(build: typeof current, memberId: string) {
