@@ -5,6 +5,7 @@ Python 3.8 or newer, standard library only. It follows ../erasure.md and shares 
 It prints the text of ../erasures-v0/vectors.json. Each expected outcome is written down, and must equal the computed one.
 """
 
+import json
 import re
 import struct
 
@@ -26,6 +27,35 @@ def receipt_id(key):
 def needs_roll(records, segment_ms):
     erased = [time for time, key, is_tombstone in records if is_tombstone and (key[0] != "/" or receipt_id(key))]
     return bool(erased) and max(time for time, _, _ in records) <= max(erased) + segment_ms
+
+
+def canary_number(key):
+    found = re.fullmatch(r"/canary/(0|[1-9][0-9]{0,18})", key)
+    return found and int(found[1])
+
+
+def names_topic(value, topic_id):
+    try:
+        fields = json.loads(value)
+    except ValueError:
+        return False
+    return isinstance(fields, dict) and fields.get("version") == 0 and fields.get("topicId") == topic_id
+
+
+def read_canaries(records, topic_id):
+    """The keys of the canaries that have no tombstone, and of those among them that another one denies."""
+    live, denied_below = {}, 0
+    for offset, key, value in records:
+        number = canary_number(key)
+        if number is None:
+            continue
+        if value is None:
+            live.pop(key, None)
+            continue
+        live[key] = offset
+        if number <= offset and names_topic(value, topic_id):
+            denied_below = max(denied_below, number)
+    return list(live), [key for key, offset in live.items() if offset < denied_below]
 
 
 def requests():
@@ -67,6 +97,32 @@ def rolls():
         yield {"name": name, "records": records, "segmentMs": 600, "needsRoll": wanted}
 
 
+def canaries():
+    topic_id = "0f" * 16
+    own, foreign = (json.dumps({"version": 0, "topicId": one}, separators=(",", ":")) for one in (topic_id, "a0" * 16))
+    first = (3, "/canary/3", own)
+    for name, records, wanted in (
+        ("none", [(0, "acme", "{}")], []),
+        ("replaced", [first, (9, "/canary/3", None), (10, "/canary/9", own)], []),
+        ("compacted", [(10, "/canary/9", own)], []),
+        ("a missed tombstone", [first, (10, "/canary/9", own)], ["/canary/3"]),
+        ("a denial that was replaced", [first, (10, "/canary/9", own), (11, "/canary/9", None)], ["/canary/3"]),
+        ("accepted", [first, (10, "/canary/9", own), (11, "/canary/3", None)], []),
+        ("two writers", [first, (4, "/canary/2", own)], []),
+        ("two writers of one key", [first, (4, "/canary/3", own)], []),
+        ("a late writer", [(10, "/canary/9", own), (11, "/canary/3", own), (12, "/canary/9", None), (13, "/canary/11", own)], []),
+        ("another topic", [first, (10, "/canary/9", foreign)], []),
+        ("a number above its offset", [first, (8, "/canary/9", own)], []),
+        ("an unreadable value", [first, (10, "/canary/9", "{")], []),
+        ("a later version", [first, (10, "/canary/9", own.replace(":0,", ":1,"))], []),
+        ("other keys", [(1, "/canary/", own), (2, "/canary/02", own), (3, "/canary/3/a", own), (10, "/canary/9", own)], []),
+    ):
+        live, survivors = read_canaries(records, topic_id)
+        expect(name, survivors, wanted)
+        batch = None if survivors else [[key, None] for key in live] + [["/canary/20", own]]
+        yield {"name": name, "topicId": topic_id, "records": records, "survivors": wanted, "position": 20, "batch": batch}
+
+
 if __name__ == "__main__":
-    lists = (requests, ignored, lapses, rolls)
+    lists = (requests, ignored, lapses, rolls, canaries)
     print("{\n" + ",\n".join(f'  "{each.__name__}": [\n{render(each())}\n  ]' for each in lists) + "\n}")

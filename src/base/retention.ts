@@ -2,6 +2,8 @@
 
 export const retentionSetting = 'delete.retention.ms'
 export const staleReplicaRunbook = 'docs/operations/stale-replicas.md#bring-a-broker-back'
+export const refusedReplicaRunbook = 'docs/operations/stale-replicas.md#a-refused-replica'
+export const whatComesBack = 'docs/operations/stale-replicas.md#what-can-come-back'
 
 /** The default of our topics, and the least that is safe: a process that may not read the setting assumes it. */
 export const shortestRetentionMs = 3_600_000

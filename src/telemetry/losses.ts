@@ -11,7 +11,6 @@ export type LossKind =
   | 'hanging-transaction'
   | 'unreadable-record'
   | 'dropped'
-  | 'stale-replica'
   | 'few-replicas'
 
 interface Subject {

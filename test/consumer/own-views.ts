@@ -136,6 +136,7 @@ export const ownViews: Readonly<Record<string, OwnView>> = {
         timeoutMs: 60_000,
         cacheBytes: 0,
         receive: undefined,
+        isByPartition: false,
       })
       return (partition) => async (name, deadline) => {
         const value = (await store.newest(partition, Buffer.from(`e${name}`), deadline))?.value

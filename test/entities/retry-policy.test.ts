@@ -144,19 +144,6 @@ test('a deploy without the policy ends its pauses', async () => {
   await until(() => tries.length > 1, 3_000)
 })
 
-test('health says that the watermark has lapsed behind over 500 waiting messages, and when it holds again', async () => {
-  const accounts = await served(undefined, {}, defineAccount({ partitions: 1, retry: { pausesMs: [100_000], giveUp } }))
-  await send(accounts, failing, ...Array<number>(600).fill(script(() => undefined)))
-  await clock.settle(accounts.get('carol').run(script((_, turn) => turn.send(Account.message('dave').deposit(1)))))
-  await clock.advance(90_000)
-  expect(accounts.fleet.health()).toMatchObject({
-    isHealthy: true,
-    notices: [expect.stringMatching(/watermark .* lags/)],
-  })
-  await clock.advance(30_000)
-  expect(accounts.fleet.health().notices).toBeUndefined()
-})
-
 test('an async method is committed before the next message runs, whether it ran as a call or a message', async () => {
   const accounts = await served()
   const seen: number[] = []

@@ -10,6 +10,7 @@ import { type PassOptions, passOver, type Services, type TimedRecord } from '../
 import type { FleetName } from '../../format/fleet/names.js'
 import { keyPartition } from '../../format/partition.js'
 import { retryListOffset } from '../../kafka/requests/at-leader.js'
+import { type ReplicaSource, readSoundReplica } from '../durable/store/stale-replica.js'
 import { entryText, type RecordEntry } from './entries.js'
 import { type CutOptions, PartitionCut } from './partition-cut.js'
 import { entryOf, isHousekeeping, parseEntityKey } from './record-entries.js'
@@ -39,7 +40,7 @@ const maxRounds = 20
 /** Replaces the offset of a key whose record was read. */
 const found = Number.POSITIVE_INFINITY
 
-/** Yields the results of `entryText` in batches. @throws as `PartitionCut.read` and `passOver`. */
+/** Yields the results of `entryText` in batches. @throws as `PartitionCut.read`, `readSoundReplica` and `passOver`. */
 export async function* partitionEntries(source: PartitionSource, partition: number): AsyncGenerator<readonly string[]> {
   const { services, fleet, tailer } = source
   let only: ReadonlySet<string> | undefined
@@ -48,8 +49,7 @@ export async function* partitionEntries(source: PartitionSource, partition: numb
     const isWanted = (key: Uint8Array): boolean =>
       entities === undefined ? !isHousekeeping(key) : entities.has(parseEntityKey(fleet, key)?.entity ?? '')
     const seed = Math.floor(services.runtime.random() * 2 ** 31)
-    const cut = await PartitionCut.read({ ...source, partition, seed, isWanted })
-    await checkReadable(source, partition, cut)
+    const cut = await soundCut({ ...source, partition, seed, isWanted })
     only = yield* cutEntries(source, partition, cut)
     if (only.size === 0) return
     yield [...only].map((entity) => entryText({ kind: 'again', entity }))
@@ -60,8 +60,16 @@ export async function* partitionEntries(source: PartitionSource, partition: numb
 
 /** @throws as `partitionEntries` does for a stale replica or an unreadable batch. */
 export async function checkExportable(source: PartitionSource, partition: number): Promise<void> {
-  const cut = await PartitionCut.read({ ...source, partition, seed: 0, isWanted: () => false })
-  await checkReadable(source, partition, cut)
+  await soundCut({ ...source, partition, seed: 0, isWanted: () => false })
+}
+
+async function soundCut(options: PartitionSource & CutOptions): Promise<PartitionCut> {
+  const { services, tailer, partition, deadline } = options
+  const within: ReplicaSource['within'] = (request) => request(deadline())
+  const replica = { cluster: services.cluster, topic: tailer.topic, partition, within }
+  const cut = await readSoundReplica(replica, () => PartitionCut.read(options))
+  await checkReadable(options, partition, cut)
+  return cut
 }
 
 /**

@@ -48,7 +48,7 @@ export class Durables {
 
   get problem(): string | undefined {
     const { store, shapeRefusals, failures } = this.#context
-    return store.ended?.message ?? shapeRefusals.problem ?? failures.problem
+    return store.problem ?? shapeRefusals.problem ?? failures.problem
   }
 
   /** The result is valid for that term only, because another owner may change the state before the next. */

@@ -7,7 +7,7 @@
 import { covers, maxExceptions, type Watermark } from '../../format/fleet/watermark.js'
 import { type MessageRef, type RefVisitor, rankOf } from '../durable/store/message-queue.js'
 
-export type WatermarkBounds = Pick<Watermark, 'offset' | 'dueAt'>
+type WatermarkBounds = Pick<Watermark, 'offset' | 'dueAt'>
 
 export interface WatermarkFacts {
   readonly topicId: string
@@ -51,7 +51,7 @@ export function nextWatermark(facts: WatermarkFacts): Watermark | undefined {
   return coversMore ? { topicId, offset, dueAt, except: [...except].sort((a, b) => a - b) } : undefined
 }
 
-export function isBeyond(watermark: WatermarkBounds | undefined, { offset, dueAt }: WatermarkBounds): boolean {
+function isBeyond(watermark: WatermarkBounds | undefined, { offset, dueAt }: WatermarkBounds): boolean {
   return (watermark?.offset ?? 0) > offset && (watermark?.dueAt ?? 0) > dueAt
 }
 

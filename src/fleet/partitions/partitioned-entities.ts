@@ -87,12 +87,12 @@ export class PartitionedEntities<State> extends EntityHost<State> {
   }
 
   override get problem(): string | undefined {
-    const ended = this.options.durables?.store.ended?.message
-    return ended ?? this.partitions.problem ?? this.#scheduler.problem ?? super.problem
+    const ofStore = this.options.durables?.store.problem
+    return ofStore ?? this.partitions.problem ?? this.#scheduler.problem ?? super.problem
   }
 
-  get notice(): readonly string[] {
-    return this.#scheduler.notice
+  get notice(): string | undefined {
+    return this.#scheduler.health.notice
   }
 
   override get stats(): EntityHost<State>['stats'] {

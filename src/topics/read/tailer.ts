@@ -95,6 +95,11 @@ export class Tailer {
     tailed.close(this.#droppedError(partition))
   }
 
+  /** Reads a partition again from its earliest offset. Never call it from a method of the partition's reader. */
+  readAgain(partition: number): void {
+    this.#tailed.get(partition)?.readAgain()
+  }
+
   /** The next offset to be read, once it is known. */
   positionOf(partition: number): bigint | undefined {
     return this.#tailed.get(partition)?.cursor.position

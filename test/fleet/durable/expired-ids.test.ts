@@ -5,6 +5,7 @@ import type { LastTerm } from '../../../src/fleet/index.js'
 import { fleetTopic } from '../../../src/format/fleet/topic.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import { rounds } from '../../support/form.js'
+import { withoutCanaries } from '../../support/canaries.js'
 import { clock, cluster, useCluster, withOrders } from '../../support/memory.js'
 import { SimulatedProcess } from '../../support/simulated-process.js'
 import { timeoutFactor } from '../../support/timeouts.js'
@@ -74,9 +75,9 @@ test('a released entity loses its id records, and keeps its bytes, note and hist
   expect([...(await stored())]).toEqual([['acme', encode({ balance: 94 })]])
   expect([lasts.length, finish.mock.calls.length, decode.mock.calls.length]).toEqual([1, 1, 0])
   expect(await clock.settle(a.fleet.history('acme'))).toHaveLength(1)
-  const written = [fleetRows(), cluster.committed(stateTopic).length]
+  const written = [fleetRows(), withoutCanaries(cluster.committed(stateTopic)).length]
   await clock.advance(sweptMs)
-  expect([fleetRows(), cluster.committed(stateTopic).length]).toEqual(written)
+  expect([fleetRows(), withoutCanaries(cluster.committed(stateTopic)).length]).toEqual(written)
   expect(await balanceOf(await wallet(a))).toBe(94)
   expect([lasts[1], a.warnings]).toEqual([{ memberId: 'a', isClean: true, note: 'note' }, []])
 })
@@ -207,14 +208,14 @@ test('many entities, and one with many records, go in few transactions that memb
   await clock.settle(Promise.all([fill('acme', 1_100, 33_000), ...names.map((name) => fill(name, 1, 600))]))
   expect(await idKeys()).toHaveLength(1_600)
   await clock.advance(5_000)
-  const [rows, records] = [fleetRows(), cluster.committed(stateTopic).length]
+  const [rows, records] = [fleetRows(), withoutCanaries(cluster.committed(stateTopic)).length]
   const markers = (): number =>
     [0, 1].flatMap((one) => cluster.batches(stateTopic, one)).filter(({ control }) => control).length
   const before = markers()
   // A load cannot tell when so large a write was committed, and dates its ids two leases later.
   await clock.advance(sweptMs + 60_000)
   expect(await idKeys()).toEqual([])
-  expect(cluster.committed(stateTopic).length - records).toBeLessThan(1_600 + 510)
+  expect(withoutCanaries(cluster.committed(stateTopic)).length - records).toBeLessThan(1_600 + 510)
   expect(fleetRows() - rows).toBeLessThan(530)
   expect(markers() - before).toBeLessThan(15)
 })

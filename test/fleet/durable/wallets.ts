@@ -3,6 +3,7 @@ import type { DurableEntity, DurableOptions, EntityTurn, FleetOptions } from '..
 import { Fleet } from '../../../src/fleet/index.js'
 import { keyPartition } from '../../../src/format/partition.js'
 import type { ClientOptions, CoordinationClient } from '../../../src/index.js'
+import { withoutCanaries } from '../../support/canaries.js'
 import { clock, cluster, watchedClient } from '../../support/memory.js'
 
 export interface Wallet {
@@ -76,7 +77,7 @@ export async function outcomes(calls: readonly Promise<unknown>[]): Promise<unkn
 export async function stored(): Promise<ReadonlyMap<string, string>> {
   await clock.advance(50)
   const newest = new Map<string, string>()
-  for (const { key, value } of cluster.committed(stateTopic)) {
+  for (const { key, value } of withoutCanaries(cluster.committed(stateTopic))) {
     if (value === null) newest.delete(String(key))
     else newest.set(String(key), String(value))
   }

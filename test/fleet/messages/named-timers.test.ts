@@ -9,6 +9,7 @@ import { Slots } from '../../../src/fleet/messages/slots.js'
 import { fakeEntity } from '../../../src/testing/index.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import type { StoredBatch } from '../../../src/testing/memory/served.js'
+import { withoutCanaries } from '../../support/canaries.js'
 import { clock, cluster, freshCluster, until, useCluster, values, withOrders } from '../../support/memory.js'
 import { joined, overwrite, type Pod, stateTopic, stored, type Wallet } from '../durable/wallets.js'
 import { add, namesIn } from '../partitions/pods.js'
@@ -228,8 +229,7 @@ describe('a named timer', () => {
     for (const afterMs of [5_000, 6_000]) await set(a, 'bill', afterMs)
     await clock.advance(50)
     expect(
-      cluster
-        .committed(stateTopic)
+      withoutCanaries(cluster.committed(stateTopic))
         .map(({ key }) => String(key))
         .slice(2),
     ).toEqual([name, timersKey, timersKey])
@@ -264,7 +264,8 @@ describe('a named timer', () => {
     await clock.settle(a.client.close())
     const batches = cluster.batches(stateTopic, 1) as StoredBatch[]
     for (const [index, batch] of batches.entries()) {
-      batches[index] = { ...batch, records: batch.records.filter(({ value }) => value !== null) }
+      // Without its canaries the replica goes unnoticed.
+      batches[index] = { ...batch, records: withoutCanaries(batch.records).filter(({ value }) => value !== null) }
     }
     await receiving('b', { receive })
     expect(await notesAfter(70_000)).toEqual([`${name}:expire`, `${neighbour}:far`])

@@ -1,6 +1,7 @@
 /** The rows of `mandate fleet`, and of the methods of `Fleet` that its subcommands call. */
 import { expect } from 'vitest'
 import { isCoordinationError } from '../../../src/base/errors.js'
+import { acceptStale } from '../../../src/cli/subcommands/fleet-accept-stale.js'
 import { importBackup } from '../../../src/cli/subcommands/fleet-backup.js'
 import { callEntity } from '../../../src/cli/subcommands/fleet-call.js'
 import { retryEntity, setState } from '../../../src/cli/subcommands/fleet-commands.js'
@@ -11,8 +12,10 @@ import { type DrainFlags, drainMember, moveEntity, setWeight } from '../../../sr
 import { showState } from '../../../src/cli/subcommands/fleet-state.js'
 import { internalsOf } from '../../../src/client/internals.js'
 import { exportFleet } from '../../../src/fleet/backup/export.js'
+import { Canaries } from '../../../src/format/fleet/canary.js'
+import { topicIdOf } from '../../../src/kafka/requests/source.js'
 import { MemoryNetwork } from '../../../src/testing/memory-network.js'
-import { pause, values } from '../../support/memory.js'
+import { cluster, pause, values } from '../../support/memory.js'
 import { flags, mandate, succeed } from './command-line.js'
 import { serveOn } from './fleet-definition-rows.js'
 import {
@@ -269,6 +272,27 @@ const entityRows: readonly Row[] = [
         },
       }
     },
+  },
+  {
+    ...common,
+    name: 'accept-stale lets the state be read again',
+    covers: ['mandate fleet accept-stale'],
+    trial: () => ({
+      async setUp(start) {
+        const earlier = start('earlier')
+        await withMember(earlier, (fleet, actor) => add(actor, fleet, 'a'))
+        const topic = '__coordination_fleet-ledgers'
+        const blind = new Canaries(topicIdOf(internalsOf(earlier.client).services.cluster, topic))
+        // The second canary denies the first one, which gets no tombstone.
+        for (const partition of [0, 0, 1, 1]) {
+          const batch = blind.replacement(cluster.position(topic, partition).endOffset)
+          cluster.append(topic, partition, { records: batch.map((one) => ({ ...one, headers: [], timestamp: 0n })) })
+        }
+        await expect(storedEntries(start)).rejects.toThrow('stale replica')
+      },
+      operation: (actor) => succeed(actor, () => acceptStale('ledgers', flags)),
+      judge: async (start) => expect(await storedEntries(start)).toEqual({ alice: ['a'] }),
+    }),
   },
   {
     ...common,

@@ -1,6 +1,8 @@
-/** A broker returns after the retention. Two fleets meet the same outage, and only one gets the runbook in time. */
+/** A broker returns after the retention. Three fleets meet the same outage, and only one gets the runbook in time. */
 import { expect, test } from 'vitest'
+import { internalsOf } from '../../../src/client/internals.js'
 import { Fleet } from '../../../src/fleet/index.js'
+import { acceptStaleReplicas } from '../../../src/fleet/operate/accept-stale.js'
 import { eventually } from '../../support/eventually.js'
 import { describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { LiveClients } from '../../support/live.js'
@@ -25,7 +27,7 @@ interface Account {
 }
 type Accounts = Fleet<undefined, Account, number>
 
-const names = ['treated', 'untreated']
+const names = ['treated', 'untreated', 'accepted']
 const topicOf = (name: string): string => `__coordination_fleet-${name}`
 const topics = names.map(topicOf)
 const overrides = { 'log.cleaner.backoff.ms': '200' }
@@ -41,7 +43,7 @@ describeWithOwnKafka(
   'a broker that was away past the retention',
   { nodes: 3, transactionVersion: 2, overrides },
   (kafka) => {
-    test('brings nothing back if the runbook is followed, and pays no credit twice if it is not', async () => {
+    test('brings nothing back if the runbook is followed, and pays no credit twice if the replica is accepted', async () => {
       const cluster = kafka()
       const away = pick(cluster.nodes, 2)
       await using clients = new LiveClients(cluster.bootstrap, { runtime: unmeasuredRuntime, partitions: 1 })
@@ -56,6 +58,8 @@ describeWithOwnKafka(
       }
 
       for (const fleet of await Promise.all(names.map(join))) await add(fleet, 'gone', 7)
+      const hasCanary = (topic: string) => rowsOn(away, topic).some(({ key }) => String(key).startsWith('/canary/'))
+      await eventually(() => topics.every(hasCanary))
       await clients.close()
       const client = clients.newClient()
       const payer = await client.acquire('payer')
@@ -84,12 +88,14 @@ describeWithOwnKafka(
 
       deleteCopy(away, topicOf('treated'))
       await returnAsLeader(cluster, away, topics)
-      const [treated, untreated] = await Promise.all([join('treated'), join('untreated')])
+      const [treated, untreated, accepted] = await Promise.all([join('treated'), join('untreated'), join('accepted')])
       expect(await balances(treated)).toEqual({ paid: 30, gone: 0 })
       expect(await treated.backlog()).toMatchObject({ stopped: 0 })
-      await eventually(async () => expect(await untreated.backlog()).toMatchObject({ stopped: 1 }))
-      expect(await balances(untreated)).toEqual({ paid: 30, gone: 7 })
+      await expect(balances(untreated)).rejects.toThrow('stale replica')
       expect([treated, untreated].map((fleet) => fleet.health().isHealthy)).toEqual([true, false])
+      expect(await acceptStaleReplicas(internalsOf(clients.newClient()), 'accepted', 60_000)).toEqual([0])
+      await eventually(async () => expect(await accepted.backlog()).toMatchObject({ stopped: 1 }))
+      expect(await balances(accepted)).toEqual({ paid: 30, gone: 7 })
 
       // The runbook for a broker that has already rejoined.
       const topic = topicOf('untreated')
@@ -99,11 +105,8 @@ describeWithOwnKafka(
       await reorderReplicas(cluster.bootstrap, topic, 1, () => [...others, away.id])
       await untilInSync(clients.kafka)
       await makeLeader(cluster, away, [topic])
-      expect(await balances(untreated), 'before a restart').toEqual({ paid: 30, gone: 7 })
-      await clients.close()
-      const restarted = await join('untreated')
-      expect(await balances(restarted)).toEqual({ paid: 30, gone: 0 })
-      expect(restarted.health().isHealthy).toBe(true)
+      await eventually(async () => expect(await balances(untreated)).toEqual({ paid: 30, gone: 0 }))
+      await eventually(() => untreated.health().isHealthy)
     })
   },
 )

@@ -3,6 +3,8 @@
 import { Erasures } from '../../../fleet/durable/store/erasures.js'
 import { emptyFleetFold, ownerOf, takeRecord } from '../../../fleet/log/fleet-view.js'
 import { partitionOf, rowNameOf } from '../../../fleet/log/partitions.js'
+import { utf8, utf8Text } from '../../../format/bytes.js'
+import { Canaries } from '../../../format/fleet/canary.js'
 import { hasLapsed, parseReceiptKey, receiptKey } from '../../../format/fleet/erasure.js'
 import { decodeFleetKey, encodeFleetKey } from '../../../format/fleet/key.js'
 import { decodeMemberRow, encodeMemberRow } from '../../../format/fleet/member.js'
@@ -96,7 +98,27 @@ export const partitionChecks: Checks = {
   },
 }
 
+interface CanaryVector {
+  readonly topicId: string
+  readonly records: readonly [offset: number, key: string, value: string | null][]
+  readonly survivors: readonly string[]
+  readonly position: number
+  readonly batch: readonly [key: string, value: string | null][] | null
+}
+
 export const erasureChecks: Checks = {
+  canaries({ topicId, records, survivors, position, batch }: CanaryVector) {
+    const canaries = new Canaries(topicId)
+    for (const [offset, key, value] of records) {
+      canaries.take({ offset: BigInt(offset), key: utf8(key), value: value === null ? null : utf8(value) })
+    }
+    const denied = canaries.survivors.map(({ key }) => key)
+    same(denied, survivors)
+    const next = canaries
+      .replacement(BigInt(position))
+      .map(({ key, value }) => [utf8Text(key), value && utf8Text(value)])
+    if (batch !== null) same(next, batch)
+  },
   requests({
     fleet,
     entity,
