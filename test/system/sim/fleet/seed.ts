@@ -3,6 +3,7 @@ import type { Verdict } from '../seed.js'
 import { violationsOfTime } from './backlog.js'
 import { violationsOfCalls } from './calls/checkers.js'
 import { callFaults } from './calls/faults.js'
+import { violationsOfOrders } from './calls/orders/story.js'
 import { violationsOfPayments } from './calls/payments/story.js'
 import { comeToRest } from './calm.js'
 import { violationsOf } from './checkers.js'
@@ -49,7 +50,7 @@ export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Pro
     ...violationsOfPartitions(world, ledger),
   ]
   for (const { process } of [...world.lives, ...world.calling.outsiders]) process.kill()
-  for (const judge of [violationsOfTime, violationsOfFairness, violationsOfPayments])
+  for (const judge of [violationsOfTime, violationsOfFairness, violationsOfPayments, violationsOfOrders])
     violations.push(...(await judge(world)))
   for (const violation of violations) world.tell(`VIOLATION ${violation}`)
   return { seed, violations, counts, story: world.story }

@@ -40,7 +40,7 @@ function unseen({ committed, runs }: Facts): readonly Entry[] {
   return committed.filter(({ kind, number }) => runs.every(({ results }) => results[kind] !== number))
 }
 
-/** No journal records a run's steps. So the next run cannot know of a refund if the failure could not be stored. */
+/** The next run cannot know of a refund if the failure could not be stored. */
 function isCutOff({ isAborted, beganAt, pod }: Run, { plan }: Facts): boolean {
   const { killedAt = Number.POSITIVE_INFINITY } = pod
   return isAborted === true || plan.trouble === 'Kafka away' || killedAt < beganAt + payTimeoutMs + storingMs

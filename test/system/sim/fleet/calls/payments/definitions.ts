@@ -9,7 +9,8 @@ import { isCoordinationError } from '../../../../../../src/index.js'
 import { aborted } from '../../../../../support/aborted.js'
 import { effectsTopic } from '../../names.js'
 import type { FleetWorld } from '../../world.js'
-import type { Entry, Obstacle, Payment, PaymentHistory, Pod, Run } from './history.js'
+import type { Pod } from '../pods.js'
+import type { Entry, Obstacle, Payment, PaymentHistory, Run } from './history.js'
 import { orderMs, pausesMs, payTimeoutMs } from './plan.js'
 
 interface Account {

@@ -1,7 +1,8 @@
 /** The history of a story of payments: the runs of its methods, and the effects in the raw log. */
 import { committedIn, textOf } from '../../ledger.js'
 import { effectsTopic } from '../../names.js'
-import type { FleetWorld, Host } from '../../world.js'
+import type { FleetWorld } from '../../world.js'
+import type { Pod } from '../pods.js'
 
 /** The input of all methods. Each payment has a payer, a source and a payee of its own. */
 export interface Payment {
@@ -16,11 +17,6 @@ export interface Entry {
   readonly payment: number
   readonly kind: 'take' | 'give' | 'refund' | 'paid' | 'given up'
   readonly number: number
-}
-
-export interface Pod extends Host {
-  isStopping?: boolean
-  killedAt?: number
 }
 
 /** Why an inner call has failed. */
@@ -54,7 +50,7 @@ export interface PaymentHistory {
   readonly outcomes: Map<number, Outcome>
 }
 
-export function committedEntries({ logs }: FleetWorld): readonly Entry[] {
+export function committedEntries<Value = Entry>({ logs }: FleetWorld): readonly Value[] {
   logs.gather()
   return committedIn(logs.of(effectsTopic, 0)).map(({ value }) => JSON.parse(textOf(value)))
 }
