@@ -23,9 +23,10 @@ export function unknownFieldOf(
     }
   }
   // The elements of a long list have the same keys, and must not each cost an encoding of the whole.
+  // A default is lost in any message, so it proves nothing for the other values of another message with these keys.
   const declared = new Set<string>()
   for (const { steps, key, holder } of lost) {
-    const kind = `${steps.length} ${key} ${Object.keys(holder)}`
+    const kind = `${steps.length} ${key} ${Object.keys(holder)} ${isDefault(holder[key])}`
     if (declared.has(kind)) continue
     const path = [...steps, key]
     const bytes = bytesWith(path, holder[key])
@@ -37,6 +38,10 @@ export function unknownFieldOf(
     declared.add(kind)
   }
   return undefined
+}
+
+function isDefault(value: unknown): boolean {
+  return !value || (typeof value === 'object' && Object.keys(value).length === 0)
 }
 
 /** A copy of `whole`, with `part` at the end of the steps. */

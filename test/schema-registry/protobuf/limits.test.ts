@@ -349,6 +349,22 @@ test('an unknown field is refused in a value of a map', async () => {
   expect(() => codec.encode({ parts: { a: { m: 0 } } })).toThrow(/parts.a.m is not a field .* unknownFields: 'drop'/)
 })
 
+test("an unknown field is refused beside another message's default of that name", async () => {
+  const schema = 'syntax = "proto3"; message M { A a = 1; M b = 2; } message A { int32 x = 1; repeated int32 y = 2; }'
+  const stub = await StubRegistry.start()
+  registerProto(stub, 'm', schema)
+  const type = protobuf.parse(schema).root.lookupType('M')
+  const codec = await stub.client().codec<object>('m', {
+    messageName: 'M',
+    protobuf: {
+      encode: (value) => type.encode(type.fromObject(value)).finish(),
+      decode: (body) => type.toObject(type.decode(body)),
+    },
+  })
+  expect(outcomeOf(() => codec.encode({ a: { x: null }, b: { x: 5 } }))).toBe('refused at b.x')
+  expect(outcomeOf(() => codec.encode({ a: { y: [] }, b: { y: [5] } }))).toBe('refused at b.y')
+})
+
 test('a sound record whose integer ts-proto cannot hold is not to be skipped', async () => {
   const bytes = (await codecOf(ofBuf(AllSchema))).encode({ int64: 2n ** 60n })
   const decoded = (await codecOf({ protobuf: tsProto.All, messageName })).decode(bytes)
