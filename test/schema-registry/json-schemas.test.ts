@@ -34,6 +34,16 @@ function codecOf(
   return stub.client(options).codec('s')
 }
 
+test.each(['constructor', 'toString', 'valueOf'])('a value has the property %s only if it says so', async (name) => {
+  const properties = { [name]: { type: 'string' } }
+  const codec = await codecOf({ properties: { optional: { properties }, needed: { required: [name] } } })
+  for (const value of [{ optional: {} }, { optional: { [name]: 'a' }, needed: { [name]: 1 } }]) {
+    expect(JSON.stringify(await codec.decode(codec.encode(value)))).toBe(JSON.stringify(value))
+  }
+  expect(() => codec.encode({ optional: { [name]: 1 } })).toThrow(refusal(`optional.${name}`))
+  expect(() => codec.encode({ needed: {} })).toThrow(refusal(`needed.${name}`))
+})
+
 describe('unevaluatedProperties and unevaluatedItems', () => {
   interface Group {
     readonly description: string

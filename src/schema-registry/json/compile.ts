@@ -55,7 +55,9 @@ function compileWith(ajv: Ajv, main: SchemaFile, prepare: (schema: unknown) => u
 }
 
 async function newAjv(options: JsonOptions): Promise<Ajv> {
-  const ajv = await ajvOfPackage({ ...lenient, ...options })
+  // Without `ownProperties`, each object seems to have properties such as `constructor`.
+  const settings = { ...lenient, ownProperties: true, ...options }
+  const ajv = await ajvOfPackage(settings)
   if (options.multipleOfPrecision !== undefined) return ajv
   ajv.removeKeyword('multipleOf')
   ajv.addKeyword({
