@@ -121,6 +121,8 @@ test.each(['/', '/acme'])('the owner gets a rewritten URL and method, with the m
     ['/acme/b?user=admin', '/acme/b'],
     ['/acme?user=admin', '/acme'],
     ['/v1/acme/b', '/acme/b'],
+    ['/v1/acme?a', '/acme?a'],
+    ['/v1/acme/', '/acme/'],
   ]
   for (const [path, url = path] of [...same.map((one) => [one]), ...rewritten]) {
     expect((await ask({ path })).atOwner).toMatchObject({ url, method: 'PUT' })
