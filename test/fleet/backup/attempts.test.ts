@@ -15,8 +15,9 @@ useAccounts()
 type Definition = ReturnType<typeof defineAccount>
 type Start = (turn: MethodTurn, method: number) => void
 
+const sendsMessage: Start = (turn, method) => turn.send(Account.message('carol').run(method))
 const starts: readonly (readonly [string, Start])[] = [
-  ['message', (turn, method) => turn.send(Account.message('carol').run(method))],
+  ['message', sendsMessage],
   ['delayed message', (turn, method) => turn.send(Account.message('carol', { afterMs: 500 }).run(method))],
   ['named timer', (turn, method) => turn.setTimer('ship', Account.timer.run(method), { afterMs: 500 })],
 ]
@@ -62,6 +63,24 @@ test.each(starts)('a held %s stays held, and keeps later messages waiting', asyn
   await clock.settle(sendCommand(internalsOf(client), place, { kind: 'retry', innerCalls: 'keep' }, {}))
   await clock.advance(2_000)
   expect([await balance(), later.length]).toEqual([15, 1])
+})
+
+test('a message whose called fleet is renamed too is held, and does not charge again after `keep`', async () => {
+  const [Bank, Renamed] = [defineAccount({ name: 'bank' }), defineAccount({ name: 'renamed' })]
+  const bank = processOf('bank')
+  const cards = [await served(bank, {}, Bank), await served(bank, {}, Renamed)].map((one) => one.get('card'))
+  const { copy, client, later } = await restored(sendsMessage, async (turn, _, isCopy) => {
+    const card = turn.of(isCopy ? Renamed : Bank).get('card')
+    for (const amount of isCopy ? [10, 10] : [10]) await card.deposit(amount)
+    if (!isCopy) throw new Error('503')
+  })
+  expect(copy.fleet.health().problem).toContain("without repeating its earlier change of 'bank/card'")
+  const place = { topic: copyTopic, partition: 0, entity: 'carol' as EntityName }
+  await clock.settle(sendCommand(internalsOf(client), place, { kind: 'retry', innerCalls: 'keep' }, {}))
+  await clock.advance(2_000)
+  // Only the second deposit is new.
+  expect(await clock.settle(Promise.all(cards.map((card) => card.balance())))).toEqual([10, 10])
+  expect(later).toHaveLength(1)
 })
 
 test.each(starts)('a postponed %s waits until its time', async (_, start) => {
