@@ -57,6 +57,26 @@ test('a hold is reported with both commands, and its reason stays with the state
       expect(text).toContain(`\`mandate fleet retry accounts carol --inner-calls ${choice}\``)
 })
 
+test('a held message is named before those that have failed for longer', async () => {
+  const accounts = await served(processOf('a'))
+  const send = (entity: string, method: number) =>
+    clock.settle(accounts.get('desk').run(script((_, turn) => turn.send(Account.message(entity).run(method)))))
+  await send(
+    'failing',
+    script(() => Promise.reject(refused)),
+  )
+  await clock.advance(5_000)
+  const undoes = script(async (_, turn) => {
+    for (const amount of [10, -10]) await turn.of(Account).get('card').deposit(amount)
+    throw refused
+  })
+  await send('held', undoes)
+  await clock.advance(20_000)
+  expect(accounts.fleet.health().problem).toContain("to 'held' is held")
+  const { stuckMessages } = await clock.settle(accounts.fleet.backlog())
+  expect(stuckMessages.map(({ entity }) => entity)).toEqual(['held', 'failing'])
+})
+
 test.each(['S3ServiceException', 'DbError', 'ERR_HTTP2_ERROR', 'card_declined', '42P01', 503, -32_000])(
   'the constant %s is published',
   (value) => expect(publicFailureOf({ name: value, code: value })).toEqual({ error: `${value}`, reason: `${value}` }),
