@@ -9,7 +9,7 @@ export function waitingAdvice(...names: Names): string {
 
 export function releaseAdvice(...names: Names): string {
   const release = (choice: string): string => fleetCommand('retry', names, `--inner-calls ${choice}`)
-  return `Check the entities that it calls. If its changes there stand, use ${release('keep')}. If they were undone, use ${release('repeat')}`
+  return `Check the entities that it calls. If its changes there stand, use ${release('keep')}. If they were undone, use ${release('repeat')}, which does not repeat a call with your own id within idMs`
 }
 
 export function discardAdvice(...operands: readonly [...Names, id: string]): string {

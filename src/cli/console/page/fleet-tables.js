@@ -227,6 +227,7 @@ function stuckBanner(fleet, message, queue) {
       make('code', release('keep')),
       make('span', 'If they were undone:', 'advice'),
       make('code', release('repeat')),
+      make('span', 'That command does not repeat a call with your own id within idMs.', 'advice'),
     )
   }
   const { error = '', reason } = stored?.error === undefined ? message : stored
