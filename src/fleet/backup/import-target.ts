@@ -2,6 +2,7 @@
  * The state topic of an import: checks that it may be filled, holds it by a record, and at last opens it to members.
  */
 import { coordinationError } from '../../base/errors.js'
+import { wallNow } from '../../base/runtime.js'
 import {
   type ClientInternals,
   isEmptyTopic,
@@ -13,11 +14,13 @@ import {
   type TopicHead,
 } from '../../client/internals.js'
 import { utf8 } from '../../format/bytes.js'
+import { Canaries } from '../../format/fleet/canary.js'
 import { encodeImportRecord, type ImportOrigin, importKey } from '../../format/fleet/import-record.js'
 import { parseMessageKey } from '../../format/fleet/message.js'
 import type { FleetName } from '../../format/fleet/names.js'
 import { readingOf } from '../../kafka/requests/at-leader.js'
 import type { Deadline } from '../../kafka/requests/deadline.js'
+import { appendPlain } from '../../kafka/requests/plain-append.js'
 import { retryRequest } from '../../kafka/requests/retry.js'
 import { ensureTopic } from '../../kafka/requests/topic.js'
 import { KeyHashTable } from '../durable/store/key-hash-table.js'
@@ -119,6 +122,7 @@ export class ImportTarget {
     await this.#store([this.#record(partitions, false)])
     const storedAt = runtime.monotonicNow()
     const { appendedAt } = await this.#ownImport(partitions)
+    if (topicId !== undefined) await this.#storeCanaries(partitions, topicId)
     return {
       partitions,
       topicId,
@@ -167,6 +171,18 @@ export class ImportTarget {
 
   #store(records: ReturnType<typeof layoutRecords>): Promise<void> {
     return this.#ask((deadline) => storeInHead(this.#client.services.cluster, this.topic, records, deadline))
+  }
+
+  /**
+   * They come before the records, so that a replica that has any record has a canary too. They deny nothing, and so
+   * need no read.
+   */
+  async #storeCanaries(partitions: number, topicId: string): Promise<void> {
+    const { cluster, runtime } = this.#client.services
+    const timestamp = wallNow(runtime)
+    const records = new Canaries(topicId).replacement(0n).map((record) => ({ ...record, headers: [], timestamp }))
+    const targets = Array.from({ length: partitions }, (_, partition) => ({ topic: this.topic, partition, records }))
+    await this.#ask((deadline) => appendPlain(cluster, 'a canary', targets, deadline))
   }
 
   /** Certainty that a topic is missing takes seconds. It is not needed, because `hold` checks again. */
