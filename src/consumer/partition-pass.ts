@@ -17,6 +17,8 @@ export interface PassOptions {
   readonly from?: bigint | undefined
   /** Gets each wait for Kafka, and may give it a deadline. */
   readonly limit?: (<T>(wait: Promise<T>) => Promise<T>) | undefined
+  /** Gets the id of each broker that sends batches, before their records are yielded. */
+  readonly onBatches?: ((broker: number) => void) | undefined
 }
 
 /**
@@ -28,12 +30,13 @@ export interface PassOptions {
 export async function* passOver(
   services: Services,
   partition: number,
-  { topic, subject, signal, from, limit = (wait) => wait }: PassOptions,
+  { topic, subject, signal, from, onBatches, limit = (wait) => wait }: PassOptions,
 ): AsyncGenerator<readonly TimedRecord[]> {
   const whole = readPlanOf('client.table', topic, { partitions: [partition] })
   const plan = from === undefined ? whole : { ...whole, startOf: () => ({ offset: from }) }
   const loop = new Loop(plainOwner(services, subject, signal), plan)
   loop.onBuffer = (buffer) => {
+    buffer.onBatches = onBatches
     buffer.chase = new HoleChase(Number.POSITIVE_INFINITY)
   }
   loop.onJump = (text, { kind }) => {

@@ -67,6 +67,7 @@ export class Fetcher {
       try {
         refusal = await this.#pollAt(node).fill(buffer, leaderEpoch, (response, isIdle) => {
           attempt = 0
+          if (response.batches.length > 0) buffer.onBatches?.(node.id)
           const lacksRecords = response.batches.length === 0 && buffer.fetchFrom.offset < response.lastStableOffset
           if (buffer.isFull || !lacksRecords) source.reportStall(this.#openTransactionIn(response, buffer))
           // If other partitions have filled the response, it neither begins a stall nor ends one.

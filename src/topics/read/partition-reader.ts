@@ -4,6 +4,8 @@ import type { SettledRecord } from './markers.js'
 
 /** Receives what happens in a tailed partition, synchronously and in log order. */
 export interface PartitionReader {
+  /** Whether a read from the earliest offset begins again if another broker continues it. Default: it goes on. */
+  readonly needsSingleSource?: boolean
   /** A read from the earliest offset begins. What the reader knows of the partition is uncertain until `caughtUp`. */
   started(): void
   /**

@@ -20,6 +20,7 @@ import { abortedBy, copyOpenBatches, oldestOpenOffset, type SettledRecord } from
 import type { PartitionReader } from './partition-reader.js'
 import { ReadCursor } from './read-cursor.js'
 import { ReadFreshness } from './read-freshness.js'
+import { SingleSource } from './single-source.js'
 import {
   emptyMarkerWarning,
   missingMarkerError,
@@ -79,6 +80,8 @@ export class TailedPartition implements TopicPartition {
   readonly #options: PartitionOptions
   readonly #host: PartitionHost
   #clearedBits: ClearedBits
+  /** Replaced when a read from earliest is complete, so that the next one has all its restarts. */
+  #source = new SingleSource()
 
   constructor(
     cluster: Cluster,
@@ -109,6 +112,7 @@ export class TailedPartition implements TopicPartition {
   startAt(earliest: bigint, latest: bigint): void {
     this.catchUp.aimAt(latest, (moves) => this.#options.firstReads?.begin(this.topic, earliest, latest, moves))
     this.cursor.startAt(earliest)
+    this.#source.begin()
     this.#clearedBits = new ClearedBits(this.#cluster, this)
     this.#trackProgress()
   }
@@ -123,9 +127,12 @@ export class TailedPartition implements TopicPartition {
   }
 
   /** Handles a successful response to a Fetch from the current position. */
-  take(response: PartitionResponse, receivedAt: number): void {
+  take(response: PartitionResponse, broker: number, receivedAt: number): void {
     const { batches, highWatermark } = response
-    if (this.freshness.lagMs > this.#options.longestSilenceMs && !this.catchUp.isRunning) {
+    const mustReadAgain = this.catchUp.isRunning
+      ? this.reader.needsSingleSource === true && batches.length > 0 && !this.#source.accepts(broker)
+      : this.freshness.lagMs > this.#options.longestSilenceMs
+    if (mustReadAgain) {
       this.readAgain()
       return
     }
@@ -213,6 +220,7 @@ export class TailedPartition implements TopicPartition {
     if (caughtUp !== undefined) {
       this.freshness.trackResponse()
       this.freshness.trackEnd()
+      this.#source = new SingleSource()
       this.reader.caughtUp()
     }
     this.waiters.resolveReached(caughtUp)

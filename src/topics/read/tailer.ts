@@ -388,7 +388,7 @@ export class Tailer {
       const refusal = checked instanceof Promise ? await checked : checked
       if (refusal !== undefined) this.#stopWith(refusal)
     }
-    if (!this.#closed.signal.aborted) this.#take(response, asked)
+    if (!this.#closed.signal.aborted) this.#take(response, asked, poll.node)
     for (const { giveBack } of response.partitions) giveBack?.()
     return this.#isAwaited(poll.node)
   }
@@ -465,7 +465,7 @@ export class Tailer {
     })
   }
 
-  #take(response: ApiResponse<'Fetch'>, asked: ReadonlyMap<number, bigint>): void {
+  #take(response: ApiResponse<'Fetch'>, asked: ReadonlyMap<number, bigint>, node: Node): void {
     const { metadata, runtime } = this.#cluster
     const now = runtime.monotonicNow()
     const responses: ApiResponse<'Fetch'>['partitions'] =
@@ -495,7 +495,7 @@ export class Tailer {
         // Fetch without an epoch.
         tailed.cursor.forgetEpoch()
       } else if (disposition === 'ok') {
-        tailed.take(reply, now)
+        tailed.take(reply, node.id, now)
       } else if (disposition === 're-read') {
         tailed.readAgain()
       } else {

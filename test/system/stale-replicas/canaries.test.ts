@@ -9,6 +9,7 @@ import { acceptStaleReplicas } from '../../../src/fleet/operate/accept-stale.js'
 import type { CoordinationClient } from '../../../src/index.js'
 import type { ConnectableCluster } from '../../../src/kafka/requests/connection.js'
 import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
+import { imported } from '../../fleet/backup/backups.js'
 import { rounds } from '../../support/form.js'
 import { interposed } from '../../support/interposed.js'
 import { warningsTo } from '../../support/logger.js'
@@ -75,6 +76,8 @@ async function adding({ fleet }: Member, account: string, amount: number): Promi
 const add = (...given: Parameters<typeof adding>): Promise<number> => clock.settle(adding(...given))
 const canaries = () => cluster.committed(topic).filter(({ key, value }) => value && String(key).startsWith('/canary/'))
 
+const offsetOf = (account: string) => cluster.committed(topic).find(({ key }) => String(key) === account)?.offset
+
 async function listed(client: CoordinationClient): Promise<readonly string[]> {
   const names: string[] = []
   for await (const one of new Fleet({ client, name }).stored()) names.push(one.name)
@@ -136,12 +139,13 @@ async function keptOnBroker3(): Promise<ConnectableCluster> {
 }
 
 /** The account `gone` is erased, and broker 3, which leads, has missed that. Its eraser ends at once. */
-async function eraseDuringAbsence(placement: Placement): Promise<ConnectableCluster> {
+async function eraseDuringAbsence(placement: Placement, onLeaving?: () => void): Promise<ConnectableCluster> {
   const first = await joined(placement)
   await add(first, 'gone', 7)
   await add(first, 'kept', 1)
   await until(() => canaries().length > 0)
   const kafka = await keptOnBroker3()
+  onLeaving?.()
   await clock.settle(first.fleet.forget('gone').then(() => first.client.close()))
   await clock.advance(100)
   expireTombstones()
@@ -215,22 +219,66 @@ test('a message waits while the replica is stale, and then runs once', async () 
   expect(await add(late, 'gone', 0)).toBe(5)
 })
 
-describe('no sound replica is accused', () => {
-  /** Each read of the state topic gives one batch. `between` gets its last offset, before the reader does. */
-  function batchByBatch(kafka: ConnectableCluster, between: (offset: bigint | undefined) => void): ConnectableCluster {
-    return withBatches(kafka, (batches) => {
-      between(batches[0]?.lastOffset)
+/** Each read of the state topic gives one batch. `between` gets its last offset, before the reader does. */
+function batchByBatch(kafka: ConnectableCluster, between: (offset: bigint | undefined) => void): ConnectableCluster {
+  return withBatches(kafka, (batches) => {
+    between(batches[0]?.lastOffset)
+    return batches.slice(0, 1)
+  })
+}
+
+const readers: Record<string, (kafka: ConnectableCluster) => Promise<unknown>> = {
+  member: async (kafka) => (await add(await joined('here', kafka), 'gone', 0)) === 0,
+  listing: async (kafka) => String(await clock.settle(listed(newClient({ kafka })))) === 'kept',
+  state: async (kafka) => (await clock.settle(storedState(newClient({ kafka }), name, 'gone'))).message === undefined,
+  export: async (kafka) => !(await exported(newClient({ kafka }))).text.includes('gone'),
+}
+
+describe.each(Object.entries(readers))('if the leader changes during the first read of a %s', (_, lacksAccount) => {
+  test('nothing is kept that the stale replica gave before its canary', async () => {
+    let goneAt = 0n
+    const stale = await eraseDuringAbsence('here', () => {
+      goneAt = offsetOf('gone') ?? 0n
+      expect(canaries()[0]?.offset).toBeGreaterThan(goneAt + 1n)
+    })
+    let hasMoved = false
+    const moving = withBatches(stale, (batches, { broker }) => {
+      const isPastAccount = broker === 3 && (batches[0]?.lastOffset ?? -1n) > goneAt
+      if (isPastAccount && !hasMoved) cluster.moveLeader(topic, 0, 1)
+      hasMoved ||= isPastAccount
       return batches.slice(0, 1)
     })
-  }
+    expect([await lacksAccount(moving), hasMoved]).toEqual([true, true])
+  })
 
-  const readers: Record<string, (kafka: ConnectableCluster) => Promise<unknown>> = {
-    member: async (kafka) => (await add(await joined('here', kafka), 'gone', 0)) === 0,
-    listing: async (kafka) => String(await clock.settle(listed(newClient({ kafka })))) === 'kept',
-    state: async (kafka) => (await clock.settle(storedState(newClient({ kafka }), name, 'gone'))).message === undefined,
-    export: async (kafka) => !(await exported(newClient({ kafka }))).text.includes('gone'),
-  }
+  test.each([5, Number.POSITIVE_INFINITY])('a sound read ends after %s changes', async (changes) => {
+    await eraseDuringAbsence('here')
+    let moves = 0
+    const kafka = batchByBatch(cluster, (offset) => {
+      if (offset === offsetOf('kept') && moves < changes) cluster.moveLeader(topic, 0, 1 + (moves++ % 2))
+    })
+    expect(await lacksAccount(kafka)).toBe(true)
+    expect(moves).toBeGreaterThanOrEqual(5)
+  })
+})
 
+test('a broker that has left between an import and the first member is refused', async () => {
+  const first = await joined('here')
+  await add(first, 'gone', 7)
+  await clock.settle(first.client.close())
+  const { text } = await exported(newClient())
+  cluster.deleteTopic(topic)
+  await imported(text, { fleet: name }, newClient({ partitions: 1 }))
+  const kafka = await keptOnBroker3()
+  const second = await joined('here')
+  await clock.settle(second.fleet.forget('gone'))
+  await clock.advance(11_000)
+  expireTombstones()
+  cluster.moveLeader(topic, 0, 3)
+  expect(await failure(adding(await joined('here', kafka), 'gone', 0))).toMatchObject(refusal)
+})
+
+describe('no sound replica is accused', () => {
   test.each(Object.entries(readers))(
     'if compaction removes a tombstone ahead of a slow %s',
     async (_, lacksAccount) => {
@@ -248,22 +296,23 @@ describe('no sound replica is accused', () => {
     },
   )
 
-  test('if the cleaner of a sound replica is behind, and the leader changes during the read', async () => {
+  test('if the cleaner of a sound replica is behind, and it begins to lead right after the read', async () => {
     const first = await joined('here')
     await add(first, 'kept', 1)
     await until(() => canaries().length > 0)
     await add(first, 'kept', 1)
     await clock.advance(11_000)
     await clock.settle(first.client.close())
-    const [turns, uncompacted] = [canaries().map(({ offset }) => offset), await keptOnBroker3()]
-    expireTombstones()
-    cluster.moveLeader(topic, 0, 3)
+    const [[oldest], uncompacted] = [canaries(), await keptOnBroker3()]
+    cluster.moveLeader(topic, 0, 1)
+    const last = cluster.position(topic, 0).endOffset - 1n
     let moves = 0
-    // The read finds the canary on broker 3, misses its tombstone on broker 1, and then meets broker 3 again.
+    // The read finds the canary on broker 1 and misses its tombstone there. The proof then meets both on broker 3.
     const kafka = batchByBatch(uncompacted, (offset) => {
-      if (moves < 2 && offset === turns[moves]) cluster.moveLeader(topic, 0, moves++ === 0 ? 1 : 3)
+      if (offset === oldest?.offset) expireTombstones()
+      if (offset === last && moves === 0) cluster.moveLeader(topic, 0, 3 + moves++)
     })
-    expect([await add(await joined('here', kafka), 'kept', 0), moves]).toEqual([2, 2])
+    expect([await add(await joined('here', kafka), 'kept', 0), moves]).toEqual([2, 1])
   })
 
   test('if a canary is refused by a broker that no longer leads, it is not sent to the next leader', async () => {

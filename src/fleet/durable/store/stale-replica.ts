@@ -15,6 +15,7 @@ import type { Deadline } from '../../../kafka/requests/deadline.js'
 import { OperatingFailure } from '../../../kafka/requests/failures.js'
 import type { PartitionLeader } from '../../../kafka/requests/metadata.js'
 import { retryRequest, untilAborted } from '../../../kafka/requests/retry.js'
+import { SingleSource } from '../../../topics/read/single-source.js'
 
 export interface ReplicaSource extends TopicPartition {
   readonly cluster: Cluster
@@ -83,16 +84,25 @@ export async function passOverSoundReplica<T>(
 ): Promise<T> {
   const { topic, topicId, signal, limit = (wait) => wait } = pass
   const within: ReplicaSource['within'] = (request) => limit(request(untilAborted(signal)))
-  async function* batches(canaries: Canaries): AsyncGenerator<readonly TimedRecord[]> {
-    for await (const records of passOver(services, partition, pass)) {
-      for (const record of records) canaries.take(record)
-      yield records
-    }
-  }
-  const { result } = await readSoundReplica({ cluster: services.cluster, topic, partition, within }, async () => {
+  const source = new SingleSource()
+  async function readFromOneBroker(): Promise<{ readonly canaries: Canaries; readonly result: T }> {
     const canaries = new Canaries(topicId)
-    return { canaries, result: await read(batches(canaries)) }
-  })
+    let isMixed = false
+    const onBatches = (broker: number): void => {
+      isMixed ||= !source.accepts(broker)
+    }
+    async function* batches(): AsyncGenerator<readonly TimedRecord[]> {
+      for await (const records of passOver(services, partition, { ...pass, onBatches })) {
+        if (isMixed) return
+        for (const record of records) canaries.take(record)
+        yield records
+      }
+    }
+    source.begin()
+    const result = await read(batches())
+    return isMixed ? await readFromOneBroker() : { canaries, result }
+  }
+  const { result } = await readSoundReplica({ cluster: services.cluster, topic, partition, within }, readFromOneBroker)
   return result
 }
 
