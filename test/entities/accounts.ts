@@ -39,7 +39,7 @@ const scripts: Script[] = []
 /** Returns the input with which the method `run` runs this function. */
 export const script = (one: Script): number => scripts.push(one) - 1
 
-const methods: WalletMethods = {
+export const methods: WalletMethods = {
   deposit: (state, amount) => (state.balance += amount),
   withdraw(state, amount) {
     state.balance -= amount

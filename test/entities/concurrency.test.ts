@@ -15,6 +15,7 @@ import {
   type Accounts,
   defineAccount,
   leaseMs,
+  methods,
   processOf,
   script,
   served,
@@ -270,21 +271,19 @@ describe('an entity with 10 synchronous messages a second', () => {
     { own: 0, others: 100_000, each: 6, longestMs: 4_000 },
   ])('keeps up beside 1,000 backlogs: %j', async ({ own, others, isMixed, each = 12, longestMs = 2_000 }) => {
     const initial = (name: string) => ({ balance: 0, filler: 'x'.repeat(name === 'busy' ? own : others) })
-    const accounts = await served(undefined, {}, defineAccount({ initial }))
     const [slow, waits] = [script(() => pause(600)), [] as number[]]
-    const quickOnes = isMixed
-      ? toEach(
-          1_000,
-          script(() => undefined),
-        )
-      : []
+    // `run` counts as async once a script has returned a promise, so the synchronous messages call `echo`.
+    const echo = (_: unknown, sentAt: number | null): void => {
+      if (sentAt !== null) waits.push(clock.monotonicNow() - sentAt)
+    }
+    const accounts = await served(undefined, {}, defineAccount({ initial, methods: { ...methods, echo } }))
+    const quickOnes = isMixed ? numbers(1_000).map((name) => Account.message(name).echo(null)) : []
     await send(
       accounts,
       numbers(each).flatMap(() => [...toEach(1_000, slow), ...quickOnes]),
     )
     for (let sent = 0; sent < 100; sent++) {
-      const since = clock.monotonicNow()
-      const quick = Account.message('busy').run(script(() => void waits.push(clock.monotonicNow() - since)))
+      const quick = Account.message('busy').echo(clock.monotonicNow())
       void accounts.get('sender').run(script((_, turn) => turn.send(quick)))
       await clock.advance(100)
     }
