@@ -64,7 +64,8 @@ function wrongValue({ by, recovery }: Payment, facts: Facts): readonly string[] 
   const most = paid === 0 && last !== undefined && hasRefunded(last) ? 0 : 1
   const isKept = taken >= paid && taken <= most && given >= paid && given <= 1
   if (by !== 'call' && count('refund') > 0) {
-    counts.note(`payment: refunded, and then ${paid === 1 ? 'paid' : 'given up'}`)
+    if (paid === 1) return ['has run again after its refund, and was not held']
+    counts.note('payment: refunded, and then given up')
     const moves = runs.filter((run, index) => hasRefunded(run) && (runs[index + 1] ?? run).pod !== run.pod)
     if (moves.length > 0) counts.note('payment: refunded, and run by a new owner')
     if (recovery === 'refund and time out') counts.note('payment: refunded, and timed out')
