@@ -55,7 +55,7 @@ test('20,000 calls to a dead member leave room for the others', async () => {
 }, 120_000)
 
 test('any number of calls take a bounded number of permits, and leave one for another partition', () => {
-  const permits = new Permits((entity) => `/${Number(entity) % 16}`, new Stall(clock, Number.POSITIVE_INFINITY))
+  const permits = new Permits((entity) => `/${Number(entity) % 16}`, new Stall(clock, Number.POSITIVE_INFINITY), 'made')
   for (let entity = 0; entity < 100_000; entity++) permits.take({ entity: String(entity), input: undefined })
   expect(permits.taken).toBeLessThan(30_000)
   expect(permits.take({ entity: 'other', input: undefined })).toBeDefined()

@@ -94,7 +94,11 @@ interface Processes {
 }
 
 /** Only the member reaches Kafka through the proxy, so the others go on sending in a stall. */
-export async function startProcesses(row: Row, brokers: readonly string[]): Promise<Processes> {
+export async function startProcesses(
+  row: Row,
+  brokers: readonly string[],
+  heap: readonly string[] = cappedHeap,
+): Promise<Processes> {
   if (isOfLastRelease) await buildOlder(lastRelease)
   const library = pathToFileURL(projectPath('build', isOfLastRelease ? olderPath(lastRelease, 'src') : 'src')).href
   const name = freshName('stall')
@@ -112,9 +116,9 @@ export async function startProcesses(row: Row, brokers: readonly string[]): Prom
     children.push(child)
     return child
   }
-  const member = start('member', proxy.bootstrap, cappedHeap)
+  const member = start('member', proxy.bootstrap, heap)
   await member.next('listening')
-  const gateway = row.requests.kind === 'forward' ? start('member', brokers, cappedHeap, 'gateway') : undefined
+  const gateway = row.requests.kind === 'forward' ? start('member', brokers, heap, 'gateway') : undefined
   const caller = start('caller', brokers, ['--max-old-space-size=8000'])
   return { proxy, member, gateway, caller, address: (await gateway?.next('listening'))?.address }
 }
@@ -135,7 +139,7 @@ async function deleteTopicsOf(name: string, brokers: readonly string[]): Promise
   await admin.disconnect()
 }
 
-function textOf({ heap, live, buffers }: Peaks): string {
-  const [inHeap, inLive, inBuffers] = [heap, live, buffers].map((bytes) => Math.round(bytes / 1e6))
-  return `peak heap ${inHeap} MB, ${inLive} MB after a full collection, ${inBuffers} MB of buffers`
+export function textOf({ heap, live, buffers, resident }: Peaks): string {
+  const [inHeap, inLive, inBuffers, inAll] = [heap, live, buffers, resident].map((bytes) => Math.round(bytes / 1e6))
+  return `peak heap ${inHeap} MB, ${inLive} MB after a full collection, ${inBuffers} MB of buffers, ${inAll} MB resident`
 }

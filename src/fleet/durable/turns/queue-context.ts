@@ -1,6 +1,8 @@
 /** Creates what the turn queues of one fleet share: the budgets, the deadlines, and the record of failures. */
 import { Deadlines } from '../../../base/deadlines.js'
 import { FailingCalls, isCallersDoing } from '../../../base/failing-calls.js'
+import { entryOf } from '../../../base/maps.js'
+import type { Stall } from '../../../client/internals.js'
 import type { EntityNames } from './encoding.js'
 import type { WritesContext } from './entity-writes.js'
 import { LoopBudget } from './loop-budget.js'
@@ -14,15 +16,18 @@ export interface QueueContext extends OutcomeContext, WritesContext, PendingCont
   readonly shapeRefusals: ShapeRefusals
 }
 
+/** All fleets of a client share one heap, and so one budget. */
+const budgets = new WeakMap<Stall, MemoryBudget>()
+
 export function queueContext(
   given: Pick<QueueContext, 'runtime' | 'settings' | 'userWork' | 'stall' | 'warn' | 'countIrreversible'>,
   leaseMs: number,
 ): QueueContext {
-  const { runtime } = given
+  const { runtime, stall } = given
   return {
     ...given,
     budget: new LoopBudget(runtime, leaseMs),
-    memory: new MemoryBudget(runtime, given.stall),
+    memory: entryOf(budgets, stall, () => new MemoryBudget(runtime, stall)),
     failures: new FailingCalls(runtime, leaseMs),
     shapeRefusals: new ShapeRefusals(runtime),
     deadlines: new Deadlines(runtime, (pending) => pending.expire()),

@@ -111,11 +111,18 @@ async function ask({ gateway = '', loops = 1, tries = 1, timeoutMs = undefined }
   return outcomes
 }
 
+/** Stores states of small objects, and then calls a slow method of each at once. */
+async function linger(ms: number): Promise<number[]> {
+  await inLoops(entities, 16, (index) => things.get(`e${index}`).fillWithObjects(stateBytes))
+  return await Promise.all(Array.from({ length: entities }, (_, index) => things.get(`e${index}`).linger(ms)))
+}
+
 for (const { fleet } of callers) watchHealth(fleet)
 obey({
   fill,
   send,
   ask,
+  linger,
   resets: () => resets,
   stop: () => (isStopped = true),
   tally: () => things.get('tally').tally(),

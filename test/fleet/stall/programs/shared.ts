@@ -1,5 +1,6 @@
 /** What the programs of this folder share: their setup, the library under test, the definition, and the commands. */
 import { createInterface } from 'node:readline'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type * as Entities from '../../../../src/entities/index.js'
 import type * as Core from '../../../../src/index.js'
 import { kafkaAt } from '../../../support/kafkajs.js'
@@ -31,6 +32,7 @@ export const client: Core.CoordinationClient = newClient()
 
 interface State {
   text: string
+  items?: { id: number }[]
   calls: number
   deliveries: number
   sum: number
@@ -38,6 +40,8 @@ interface State {
 
 interface Methods {
   fill(state: State, bytes: number): void
+  fillWithObjects(state: State, bytes: number): void
+  linger(state: State, ms: number): Promise<number>
   call(state: State, input: string): number
   deliver(state: State, input: { index: number; text: string }, turn: Entities.MethodTurn): void
   count(state: State, index: number): void
@@ -55,6 +59,13 @@ export const Thing: Entities.EntityDefinition<State, Methods, Reads> = defineEnt
   methods: {
     fill(state, bytes: number): void {
       state.text = 'x'.repeat(bytes)
+    },
+    fillWithObjects(state, bytes: number): void {
+      state.items = Array.from({ length: bytes / '{"id":1},'.length }, () => ({ id: 1 }))
+    },
+    async linger(state, ms: number): Promise<number> {
+      await sleep(ms)
+      return ++state.calls
     },
     call(state, input: string): number {
       state.calls += 1
