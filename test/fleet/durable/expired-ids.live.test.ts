@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { fleetTopic } from '../../../src/format/fleet/topic.js'
 import { CoordinationClient } from '../../../src/index.js'
+import { withoutCanaries } from '../../support/canaries.js'
 import { eventually } from '../../support/eventually.js'
 import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
@@ -36,7 +37,7 @@ describeWithKafka('expired ids', { nodes: 1, transactionVersion: 2 }, (cluster) 
 
     await eventually(async () => {
       const records = await readCommittedLog(bootstrap, `${fleetTopic(topic)}-${name}`)
-      const newest = new Map(records.map(({ key, value }) => [String(key), value && String(value)]))
+      const newest = new Map(withoutCanaries(records).map(({ key, value }) => [String(key), value && String(value)]))
       newest.delete('/partitions')
       expect(Object.fromEntries(newest)).toEqual({
         vacant: '{"count":30}',

@@ -6,8 +6,8 @@ import { isServed } from './wallet-history.js'
 
 /** A member writes these once, outside any term. */
 const layoutKeys: readonly string[] = ['/partitions', '/placement']
-/** Each partition of a definition has a watermark, which stays true whoever writes it and however late. */
-const watermarkKey = '/received'
+/** Each partition has a watermark and canaries, which stay true whoever writes them and however late. */
+const ownerlessKey = /^\/(received$|canary\/)/
 /** Longer than the `idleMs` of every pod. */
 const surelyIdleMs = 2 * Math.max(...partitionProfiles.map(({ idleMs }) => idleMs))
 const forcedEnd = /^The handover of the partition '.*' timed out/
@@ -17,7 +17,7 @@ const walletOf = ({ key }: Followed): string => key.replace(/^\/ids\/\d+\//, '')
 
 function stateRecordsOf({ followed }: History): readonly Followed[] {
   return followed.filter(
-    ({ topic, key }) => topic === walletTopics.state && key !== watermarkKey && !layoutKeys.includes(key),
+    ({ topic, key }) => topic === walletTopics.state && !ownerlessKey.test(key) && !layoutKeys.includes(key),
   )
 }
 
