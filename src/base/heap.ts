@@ -14,7 +14,9 @@ export function heapLimitBytes(): number {
     Number([...flags.matchAll(new RegExp(`-max-${space}-space-size=(\\d+)`, 'g'))].at(-1)?.[1])
   const limit = getHeapStatistics().heap_size_limit
   const old = mebibyte * (flag('old') || resourceLimits.maxOldGenerationSizeMb || 0)
-  return old > 0 ? Math.min(old, limit) : limit - 3 * mebibyte * (flag('semi') || 0)
+  const young = 'bun' in process.versions ? 0 : 3 * mebibyte * (flag('semi') || 0)
+  // The flag may not be in effect: Bun ignores it, and a program can set NODE_OPTIONS after its start.
+  return old > 0 ? Math.min(old, limit) : limit - (young < limit ? young : 0)
 }
 
 /** Garbage counts as used. On Bun, the call takes tens of milliseconds. */
