@@ -37,6 +37,8 @@ export interface EntityStorage {
   load(calledAt: number, deadline?: number): LoadedEntity | Promise<LoadedEntity>
   /** False while a load would wait for the first read of its partition. */
   readonly isIndexed?: boolean
+  /** The size of the stored state. Undefined if only a request to Kafka could tell. */
+  readonly knownBytes?: number | undefined
   /** Reads the answers in an id record, by id. Only the entities of definitions need it. */
   answersIn?(record: number): Promise<ReadonlyMap<string, string | undefined>>
   /** The times that a write stores with its ids, so that a later owner can date them. */
