@@ -87,6 +87,20 @@ for (const { kind } of kinds().slice(0, 1)) {
       expect(Object.keys(counts)).toEqual(['200', '503'])
     })
 
+    test('survives as a gateway of 6,000 requests in a stall, in 100 MB', { timeout }, async () => {
+      const requests = { kind: 'forward', tries: 1, loops: 1, inputBytes: 0 } as const
+      const { member, gateway = member, proxy } = await start(heapOf(100), 0, { requests })
+      const post = await connected(gateway, { count: 6_000, bytes: 12 })
+      const silence = proxy.silence('both')
+      const statuses = post()
+      await Promise.race([Promise.any(statuses), gateway.ended])
+      await ask(gateway, 'isHealthy')
+      silence.lift()
+      const counts = await countsOf(gateway, statuses)
+      tell(`gateway: ${textOf(await ask(gateway, 'peaks'))}; ${JSON.stringify(counts)}`)
+      expect(Object.keys(counts)).toEqual(['200', '503'])
+    })
+
     test.each([
       { own: 128, perSecond: 200, count: 1_200, heldBytes: 0, outcomes: ['served'] },
       { own: 0, perSecond: 1_000, count: 3_000, heldBytes: 0, outcomes: ['served'] },
