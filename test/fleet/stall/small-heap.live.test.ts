@@ -106,7 +106,7 @@ for (const { kind } of kinds().slice(0, 1)) {
       { own: 0, perSecond: 1_000, count: 3_000, heldBytes: 0, outcomes: ['served'] },
       { own: 128, perSecond: 1_000, count: 3_000, heldBytes: 0, outcomes: ['served'] },
       { own: 0, perSecond: 100, count: 1_000, heldBytes: 400_000, outcomes: ['overloaded', 'served'] },
-      { own: 100, perSecond: 100, count: 1_000, heldBytes: 400_000, outcomes: ['overloaded', 'served'] },
+      { own: 128, perSecond: 100, count: 1_000, heldBytes: 400_000, outcomes: ['overloaded', 'served'] },
     ])(
       'in a stall, $count updates that hold $heldBytes bytes beside $own MB are $outcomes',
       { timeout },
