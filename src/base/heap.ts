@@ -26,9 +26,9 @@ export function heapLimitBytes(): number {
   return old > 0 ? Math.min(old, limit) : limit - (young < limit ? young : 0)
 }
 
-/** It includes garbage. */
+/** It includes garbage, and the gaps in the pages of the heap, because the limit counts those too. */
 export function usedHeapBytes(): number {
   if (isBun) return process.memoryUsage().heapUsed
   const spaces = getHeapSpaceStatistics().filter(({ space_name: name }) => !name.startsWith('new_'))
-  return spaces.reduce((sum, space) => sum + space.space_used_size, 0)
+  return spaces.reduce((sum, space) => sum + space.space_size, 0)
 }

@@ -69,6 +69,7 @@ const ways: Readonly<Record<string, (request: IncomingMessage) => Promise<{ read
   },
 }
 
+/** Its strings are large, because those of 100 kB would leave a fifth of each page of the heap unused. */
 const ownData: unknown[] = []
 
 /** A string that shares no memory with another. */
@@ -121,7 +122,7 @@ obey({
   feed,
   update,
   expect: (size: number) => (meeting.size = size),
-  keep: (megabytes: number) => ownData.push(Array.from({ length: 10 * megabytes }, () => textOf(104_858))),
+  keep: (megabytes: number) => ownData.push(Array.from({ length: 2 * megabytes }, () => textOf(524_288))),
   peaks: (): Peaks => ({ ...peaks, resident: 1024 * process.resourceUsage().maxRSS }),
   isHealthy: () => things.fleet.health().isHealthy,
   arrivedOf: (numbers: readonly number[]) => numbers.filter((number) => arrived.has(number)),
