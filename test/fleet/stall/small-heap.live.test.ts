@@ -128,7 +128,7 @@ for (const { kind } of kinds().slice(0, 1)) {
       const { member, caller } = await start(heapOf(256), 0, { entities: 700, stateBytes: 100_000 })
       const death = member.ended.then(() => ask(member, 'peaks'))
       death.catch(() => {})
-      expect(await Promise.race([ask(caller, 'linger', 4_000), death])).toEqual(Array(700).fill(1))
+      expect(await Promise.race([ask(caller, 'linger', 15_000), death])).toEqual(Array(700).fill(1))
       tell(`small objects: ${textOf(await ask(member, 'peaks'))}`)
     })
   })

@@ -111,10 +111,11 @@ async function ask({ gateway = '', loops = 1, tries = 1, timeoutMs = undefined }
   return outcomes
 }
 
-/** Stores states of small objects, and then calls a slow method of each at once. */
+/** Stores states of small objects, and then calls a method of each at once. All return after `ms`. */
 async function linger(ms: number): Promise<number[]> {
   await inLoops(entities, 16, (index) => things.get(`e${index}`).fillWithObjects(stateBytes))
-  return await Promise.all(Array.from({ length: entities }, (_, index) => things.get(`e${index}`).linger(ms)))
+  const until = Date.now() + ms
+  return await Promise.all(Array.from({ length: entities }, (_, index) => things.get(`e${index}`).linger(until)))
 }
 
 for (const { fleet } of callers) watchHealth(fleet)

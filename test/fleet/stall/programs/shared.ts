@@ -41,7 +41,7 @@ interface State {
 interface Methods {
   fill(state: State, bytes: number): void
   fillWithObjects(state: State, bytes: number): void
-  linger(state: State, ms: number): Promise<number>
+  linger(state: State, until: number): Promise<number>
   call(state: State, input: string): number
   deliver(state: State, input: { index: number; text: string }, turn: Entities.MethodTurn): void
   count(state: State, index: number): void
@@ -63,8 +63,8 @@ export const Thing: Entities.EntityDefinition<State, Methods, Reads> = defineEnt
     fillWithObjects(state, bytes: number): void {
       state.items = Array.from({ length: bytes / '{"id":1},'.length }, () => ({ id: 1 }))
     },
-    async linger(state, ms: number): Promise<number> {
-      await sleep(ms)
+    async linger(state, until: number): Promise<number> {
+      await sleep(Math.max(0, until - Date.now()))
       return ++state.calls
     },
     call(state, input: string): number {
