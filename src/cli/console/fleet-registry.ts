@@ -4,11 +4,13 @@
  * A role `FLEET/MEMBER` that `MEMBER` holds points to a fleet. Any program may name its roles so, and only the fleet's
  * log proves it. A durable fleet is also found by its state topic, so that it is shown when no member is left.
  */
+import { isCoordinationError } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { LeadershipStatus } from '../../election/status.js'
-import type { Fleet } from '../../fleet/index.js'
+import type { EntityStatus, Fleet } from '../../fleet/index.js'
+import { withJson } from '../../format/json.js'
 import type { AskOptions } from '../../index.js'
-import { type HeardMember, heardMember, withExpiry } from './silence.js'
+import { type HeardMember, heardMember, isLongExpired, withExpiry } from './silence.js'
 
 export type ObservedFleet = Pick<Fleet, 'members' | 'entities' | 'describe' | 'history' | 'messages'>
 
@@ -66,7 +68,10 @@ export class FleetRegistry {
     return { ...document, ...(unserved.length > 0 && { unservedFleets: unserved }) }
   }
 
-  /** Never throws. The members of a fleet whose log cannot be read are shown as the roles that they lead. */
+  /**
+   * Never throws. A fleet whose log does not respond keeps its members, in doubt. If the log cannot be read for another
+   * reason, they are shown as the roles that they lead.
+   */
   async refresh(roles: readonly LeadershipStatus[], options: AskOptions): Promise<void> {
     // `silentMs` changes with time alone, and the page counts it on.
     const placeText = (status: LeadershipStatus): string =>
@@ -92,8 +97,11 @@ export class FleetRegistry {
     if (observed === undefined) return undefined
     return {
       members: (options) => this.#members(fleet, options),
-      entities: (options) => observed.entities(options),
-      describe: (entity, options) => observed.describe(entity, options),
+      entities: async (options) => {
+        const page = await observed.entities(options)
+        return { ...page, entities: page.entities.map((status) => this.#judged(fleet, status)) }
+      },
+      describe: async (entity, options) => this.#judged(fleet, await observed.describe(entity, options)),
       history: (entity, options) => observed.history(entity, options),
       messages: (entity, options) => observed.messages(entity, options),
     }
@@ -112,6 +120,14 @@ export class FleetRegistry {
   async #members(fleet: string, options: AskOptions | undefined): Promise<readonly HeardMember[]> {
     const members = (await this.#fleetOf?.(fleet).members(options)) ?? []
     return members.map((member) => heardMember(member, this.#listed.get(`${fleet}/${member.memberId}`)))
+  }
+
+  /** An entity's owner is dead by the same rule as a member, also where Kafka does not tell the age of its lease. */
+  #judged(fleet: string, status: EntityStatus): EntityStatus {
+    const role = this.#listed.get(`${fleet}/${status.owner}`)
+    if (status.state !== 'unproven' || role === undefined || !isLongExpired(role)) return status
+    const { toJSON: _, ...fields } = status
+    return withJson({ ...fields, state: 'expired' as const })
   }
 
   async #findDurable(options: AskOptions): Promise<void> {
@@ -135,10 +151,22 @@ export class FleetRegistry {
       if (members.some(({ partitions }) => partitions !== undefined)) this.#durable.add(fleet)
       if (members.length === 0 && !this.#fleets.has(fleet) && !this.#durable.has(fleet)) return
       this.#fleets.set(fleet, new Map(members.map((member) => [`${fleet}/${member.memberId}`, member])))
-    } catch {
-      this.#fleets.delete(fleet)
+    } catch (error) {
+      const known = this.#fleets.get(fleet)
+      if (known === undefined || !isCoordinationError(error, 'TRANSPORT')) this.#fleets.delete(fleet)
+      else
+        this.#fleets.set(fleet, new Map([...known].map(([role, one]) => [role, inDoubt(one, this.#listed.get(role))])))
     }
   }
+}
+
+/** A member whose row is old. Its role still tells when it was last heard, and whether it has expired. */
+function inDoubt(
+  { heardAt: _, silentMs: __, ...member }: HeardMember,
+  role: LeadershipStatus | undefined,
+): HeardMember {
+  const heard = role?.lease && { heardAt: Number(role.lease.grantedAt) }
+  return heardMember({ ...member, ...heard, state: member.state === 'gone' ? 'gone' : 'unproven' }, role)
 }
 
 export function prefixOf({ role }: LeadershipStatus): string {

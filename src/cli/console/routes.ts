@@ -135,6 +135,8 @@ export function requestHandler(
       await observer.refreshed()
       const fleet = fleets.known(name)
       const unknown = `the console knows no fleet ${JSON.stringify(name)}; check the name and the console's --topic`
+      const { state, problem } = observer.cluster
+      if (fleet === undefined && state === 'away') return refuse(response, 503, `Kafka is unreachable: ${problem}`)
       if (fleet === undefined) return refuse(response, 404, unknown)
       const unserved = fleets.unserved.includes(name) && { isUnserved: true }
       send(response, 200, json, textOf({ fleet: name, ...unserved, ...(await ask(fleet, query, gone.signal)) }))

@@ -99,5 +99,6 @@ describeWithChromium('the page of a fleet', () => {
     expect((await fetch(`${url}api/fleet/entity?fleet=tenants&entity=/x`)).status).toBe(400)
     const page = await open('?fleet=nobody')
     expect(await page.until(`${texts('#fleet-problem')}[0]`)).toContain('knows no fleet "nobody"')
+    expect(await page.evaluate(texts('#fleet-summary'))).toEqual([''])
   })
 })

@@ -13,6 +13,7 @@ import { CoordinationClient } from '../../../src/index.js'
 import { MemoryCluster } from '../../../src/testing/index.js'
 import { storeStoppedMessage } from '../../fleet/messages/stopped.js'
 import { nameIn, partitions } from '../../fleet/partitions/pods.js'
+import { eventually } from '../../support/eventually.js'
 import { silentLogger } from '../../support/logger.js'
 import { Chromium, describeWithChromium } from './chromium.js'
 
@@ -68,6 +69,87 @@ describeWithChromium('the console', () => {
     await page.until(`${texts('.fleet th a')}.length === 2 && ${texts('#rows a')}.length === 2`)
     expect(await page.evaluate(texts('#rows a'))).toEqual(['jobs/worker', 'tenants/nightly'])
     expect(page.complaints).toEqual([])
+  })
+
+  /** The members w1 and w2 of the durable fleet `accounts` with two partitions each, and a console on a link of its own. */
+  async function twoMembers() {
+    const kafka = new MemoryCluster()
+    const links = { w1: kafka.link(), w2: kafka.link(), console: kafka.link() }
+    function clientOf(memberId: keyof typeof links): CoordinationClient {
+      const client = new CoordinationClient({ kafka: links[memberId], memberId, logger: silentLogger })
+      onTestFinished(() => client.close({ timeoutMs: 0 }))
+      return client
+    }
+    const durable = { initial: () => ({}), partitions }
+    const [w1, w2] = [clientOf('w1'), clientOf('w2')]
+    const fleet = new Fleet({ client: w1, name: 'accounts', placement: 'partition', durable })
+    await fleet.join()
+    await new Fleet({ client: w2, name: 'accounts', placement: 'partition', durable }).join()
+    await new Fleet({ client: w1, name: 'devices' }).join()
+    await eventually(async () => expect(await fleet.members()).toMatchObject([{ owned: 2 }, { owned: 2 }]))
+    const url = await consoleOf(clientOf('console'))
+    const chromium = await Chromium.start()
+    onTestFinished(() => chromium.close())
+    return { links, fleet, open: (query: string) => chromium.open(`${url}${query}`) }
+  }
+  const summary = `${texts('#fleet-summary')}[0]`
+
+  test('calls no member live while Kafka is unreachable, and counts the time since each was heard', async () => {
+    const { links, open } = await twoMembers()
+    const list = await open('')
+    const [members, entities] = [await open('?fleet=accounts'), await open('?fleet=accounts&contains=')]
+    const entity = await open(`?fleet=accounts&entity=${nameIn(0)}`)
+    async function expectShown(member: string, partition: string, owning: RegExp): Promise<void> {
+      await list.until(`${texts('summary')}[0] === 'accounts Members: 2 ${member}. Partitions: 4.'`)
+      await members.until(`${summary} === 'Members: 2 ${member}. Partitions: 4.'`)
+      await members.until(`${texts('#fleet-table .state')}.join() === '${member},${member}'`)
+      await entities.until(`${texts('#fleet-table .state')}.join() === '${Array(4).fill(partition)}'`)
+      await entity.until(`${owning}.test(${summary})`)
+    }
+    await expectShown('live', 'held', /^w\d owns its partition 0:/)
+    await list.evaluate("document.querySelector('summary').click()")
+    links.console.cut()
+    await list.until(`${texts('#connection')}[0] === 'Kafka unreachable'`)
+    expect(await list.evaluate(texts('.fleet .state'))).toEqual(['unknown', 'unknown', 'unknown'])
+    await expectShown('unknown', 'unknown', /^w\d owned its partition 0 at the last reading:/)
+    expect(await members.evaluate(`${texts('#fleet-problem')}[0]`)).toMatch(/^Not up to date since /)
+    // A member renews every 10 s, so only a time that counts on gets to 15 s.
+    const heard = texts(':is(.fleet[open], #fleet-table) [data-label="Last heard"]')
+    for (const page of [list, members])
+      await page.until(`${heard}.filter((text) => /^(1[5-9]|[2-5]\\d) s|min/.test(text)).length === 2`)
+    links.console.heal()
+    await expectShown('live', 'held', /^w\d owns its partition 0:/)
+    await members.until(`${texts('#fleet-problem')}[0] === ''`)
+  })
+
+  test('finds members by the filter, and lists for one member no entity of another', async () => {
+    const { fleet, open } = await twoMembers()
+    const list = await open('')
+    await list.until(`${texts('.fleet th a')}.length === 3`)
+    const inSight = `[...document.querySelectorAll('summary strong, .fleet th a')].filter((one) => one.checkVisibility()).map((one) => one.textContent)`
+    for (const [text, shown, count] of [
+      [' W2', ['accounts', 'w2'], '1 of 2 fleets below'],
+      ['devices/w1', ['devices', 'w1'], '1 of 2 fleets below'],
+      ['devi', ['devices'], '1 of 2 fleets below'],
+      ['live', ['accounts', 'w1', 'w2', 'devices', 'w1'], '2 fleets below'],
+      ['w3', [], '0 of 2 fleets below'],
+      [' ', ['accounts', 'devices'], '2 fleets below'],
+    ] as const) {
+      await list.evaluate("document.getElementById('filter').focus(); document.getElementById('filter').select()")
+      await list.type(text)
+      expect(await list.evaluate(`[${inSight}, ${texts('#to-fleets')}[0]]`), text).toEqual([shown, count])
+    }
+
+    const owners = await Promise.all([0, 1, 2, 3].map(async (at) => (await fleet.describe(nameIn(at))).owner))
+    const [foreign, own] = [owners.indexOf('w1'), owners.indexOf('w2')]
+    const page = await open(`?fleet=accounts&owner=w2&contains=${nameIn(foreign)}`)
+    await page.until(`${summary}.endsWith('belongs to the partition ${foreign}, which w2 does not own.')`)
+    expect(await page.evaluate(texts('#fleet-table tbody a'))).toEqual([])
+    await page.evaluate(
+      "document.getElementById('fleet-filter').focus(); document.getElementById('fleet-filter').select()",
+    )
+    await page.type(nameIn(own))
+    await page.until(`${texts('#fleet-table tbody a')}.join() === '${nameIn(own)},w2'`)
   })
 
   test("lists the partitions of a fleet, and finds an entity's partition and owner by its name", async () => {
@@ -236,7 +318,10 @@ describeWithChromium('the console', () => {
       return client
     }
     const dead = clientOf('dead', deadMs)
-    for (let index = 10; index < 25; index++) await new Fleet({ client: dead, name: `old-${index}` }).join()
+    const first = new Fleet({ client: dead, name: 'old-10', placement: 'here' })
+    await first.join()
+    await first.open('acme')
+    for (let index = 11; index < 25; index++) await new Fleet({ client: dead, name: `old-${index}` }).join()
     await dead.acquire('nightly')
     brokersBehindMs = lateMs
     await new Fleet({ client: clientOf('b', lateMs), name: 'tenants' }).join()
@@ -270,6 +355,12 @@ describeWithChromium('the console', () => {
     expect(await page.evaluate(`${texts('#fleet-table [data-label="Last heard"]')}[0]`)).toMatch(/^[6-9] min ago$/)
     const colours = "[...document.querySelectorAll('#fleet-table .state')].map((one) => getComputedStyle(one).color)"
     expect(await page.evaluate(`new Set(${colours}).size`)).toBe(2)
+    const troubles = `${texts('#fleet-troubles .banner')}.join()`
+    expect(await page.evaluate(troubles)).toMatch(/^Members whose lease renewal is late: b\. Check/)
+    await page.evaluate("document.querySelector('#fleet-findings a[href$=old-10]').click()")
+    expect(await page.until(troubles)).toBe('The fleet has no live member, so nobody serves it. Start a member.')
+    await page.evaluate("document.querySelector('#fleet-links a:last-child').click()")
+    expect(await page.until(troubles)).toMatch(/^Dead members: dead\. Live members take over/)
     expect(page.complaints).toEqual([])
   })
 })

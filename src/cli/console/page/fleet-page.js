@@ -7,13 +7,16 @@ import { messagesIn } from './members.js'
 import { byId, make, setText } from './overview.js'
 import { StuckQueues } from './stuck-queues.js'
 import { fillTable, setChildren } from './table.js'
-import { linkToFleet, shownName } from './text.js'
+import { clock, linkToFleet, shownName } from './text.js'
 
 /** @typedef {import('./fleet-tables.js').Query} Query */
 /** @typedef {import('./fleet-tables.js').Content} Content */
+/** @typedef {(staleMs?: number) => Content} Render Gets the age of what was read, if that is not up to date. */
 
 const askEveryMs = 2_000
 const typingMs = 200
+/** The console waits 4 s for another fleet's log before it responds, so a healthy page is read at least every 6 s. */
+const staleAfterMs = 8_000
 
 export class FleetPage {
   #filter = /** @type {HTMLInputElement} */ (byId('fleet-filter'))
@@ -33,11 +36,39 @@ export class FleetPage {
    * @type {Query | undefined}
    */
   #query
+  /**
+   * The last reading, with its time by `performance.now()` and by `Date.now()`. Once stale, it stays so.
+   * @type {{ query: Query, render: Render, readAt: number, wallAt: number, isStale: boolean } | undefined}
+   */
+  #last
+  /**
+   * Why the last request failed.
+   * @type {string | undefined}
+   */
+  #problem
+  /** Whether the console or Kafka is unreachable. */
+  #isCutOff = false
+
+  constructor() {
+    // In an outage a request fails only at its deadline, so the page does not wait for that.
+    setInterval(() => {
+      const last = this.#last
+      if (last && (last.isStale || performance.now() - last.readAt > staleAfterMs)) this.#outdate()
+    }, 1_000)
+  }
+
+  /** @param {boolean} isCutOff */
+  setCutOff(isCutOff) {
+    if (isCutOff && !this.#isCutOff) this.#outdate()
+    this.#isCutOff = isCutOff
+  }
 
   /** @param {Query | undefined} query */
   show(query) {
     this.#asking.abort()
     this.#query = query
+    this.#last = undefined
+    this.#problem = undefined
     this.#queues?.close()
     if (query === undefined) return
     const { fleet } = query
@@ -83,17 +114,42 @@ export class FleetPage {
       await new Promise((resolve) => setTimeout(resolve, pauseMs))
       if (document.hidden) continue
       try {
-        draw(await this.#read(query, signal))
+        this.#take(query, await this.#read(query, signal))
       } catch (error) {
-        if (!signal.aborted) showProblem(`Not up to date: ${error instanceof Error ? error.message : error}`)
+        if (signal.aborted) return
+        this.#problem = error instanceof Error ? error.message : String(error)
+        // The rows of another filter are no answer to this one.
+        if (this.#last?.query !== query) this.#last = undefined
+        if (this.#last !== undefined) this.#outdate()
+        else draw({ summary: '', columns: [], rows: [] }, `Cannot be shown: ${this.#problem}`)
       }
     }
   }
 
   /**
    * @param {Query} query
+   * @param {Render} render
+   */
+  #take(query, render) {
+    this.#last = { query, render, readAt: performance.now(), wallAt: Date.now(), isStale: false }
+    this.#problem = undefined
+    draw(render())
+  }
+
+  /** Shows the last reading with its age, and calls nobody alive. */
+  #outdate() {
+    const last = this.#last
+    if (last === undefined) return
+    last.isStale = true
+    if (document.hidden) return
+    const why = this.#problem ?? 'waiting for a response'
+    draw(last.render(performance.now() - last.readAt), `Not up to date since ${clock(last.wallAt)}: ${why}`)
+  }
+
+  /**
+   * @param {Query} query
    * @param {AbortSignal} signal
-   * @returns {Promise<Content>}
+   * @returns {Promise<Render>}
    */
   async #read(query, signal) {
     /** @param {string} part */
@@ -108,20 +164,26 @@ export class FleetPage {
       const { fleet, contains: entity = '' } = query
       // The entities of partitions are in no list, so the filter's text is also looked up as a name.
       const isName = page.partitions !== undefined && entity !== '' && !entity.startsWith('/')
-      return entitiesContent(query, page, isName ? await ask('entity', { fleet, entity }) : undefined)
+      const named = isName ? await ask('entity', { fleet, entity }) : undefined
+      return (staleMs) => entitiesContent(query, page, named, staleMs !== undefined)
     }
-    if (query.entity === undefined)
-      return membersContent(query, await ask('members'), (stuck) => this.#queues?.of(stuck))
+    if (query.entity === undefined) {
+      const body = await ask('members')
+      return (staleMs) => membersContent(query, body, (stuck) => this.#queues?.of(stuck), staleMs)
+    }
     const status = await ask('entity')
     const members = status.partition === undefined ? [] : (await ask('members', { fleet: query.fleet })).members
     const stuck = messagesIn(members).stuckMessages.find(({ entity }) => entity === status.entity)
     const waiting = { stuck, paused: messagesIn(members).pausedEntities.find(({ entity }) => entity === status.entity) }
     const key = `${query.fleet}/${query.entity}/${status.term}`
+    /** @type {(owners: import('./fleet-tables.js').Term[]) => Render} */
+    const renderWith = (owners) => (staleMs) =>
+      entityContent(query, status, owners, waiting, stuck && this.#queues?.of(stuck), staleMs !== undefined)
     if (this.#history?.key !== key) {
-      draw(entityContent(query, status, status.owner === undefined ? [] : [status], waiting))
+      this.#take(query, renderWith(status.owner === undefined ? [] : [status]))
       this.#history = { key, owners: (await ask('history')).owners }
     }
-    return entityContent(query, status, this.#history.owners, waiting, stuck && this.#queues?.of(stuck))
+    return renderWith(this.#history.owners)
   }
 }
 
@@ -138,17 +200,15 @@ function titleOf(query) {
   return `${isList(query) ? 'Entities' : 'Members'} of ${fleet}${query.order === 'load' ? ', by load' : ''}`
 }
 
-/** @param {Content} content */
-function draw({ troubles = [], summary, columns, rows, more = [] }) {
-  showProblem(undefined)
+/**
+ * @param {Content} content
+ * @param {string} [problem]
+ */
+function draw({ troubles = [], summary, columns, rows, more = [] }, problem) {
+  setChildren(byId('fleet-problem'), problem === undefined ? [] : [banner('error', problem)])
+  byId('fleet').classList.toggle('stale', problem !== undefined)
   setChildren(byId('fleet-troubles'), troubles)
   setText(byId('fleet-summary'), summary)
   fillTable(byId('fleet-table'), columns, rows)
   setChildren(byId('fleet-more'), more)
-}
-
-/** @param {string | undefined} problem */
-function showProblem(problem) {
-  setChildren(byId('fleet-problem'), problem === undefined ? [] : [banner('error', problem)])
-  byId('fleet').classList.toggle('stale', problem !== undefined)
 }

@@ -1,7 +1,10 @@
 /** Turns the JSON of a fleet into the content of its page. It asks for nothing and changes no element that is shown. */
+import { deadMemberRemedy } from './findings.js'
 import {
+  areAllDead,
   isAlive,
   lastHeard,
+  lateAdvice,
   messagesIn,
   rankOf,
   stateOf,
@@ -10,7 +13,7 @@ import {
   unservedText,
   versionOf,
 } from './members.js'
-import { make } from './overview.js'
+import { banner as listBanner, make } from './overview.js'
 import { clock, commandLine, linkToFleet, shownName, stateMeanings } from './text.js'
 
 /**
@@ -62,9 +65,13 @@ const maxMessagesBehind = 10
  * @param {Query} query
  * @param {{ members: readonly Member[], isUnserved?: true }} body
  * @param {QueueOf} queueOf
+ * @param {number} [staleMs] The age of `body`, if it is not up to date.
  * @returns {Content}
  */
-export function membersContent({ fleet, order }, { members, isUnserved }, queueOf) {
+export function membersContent({ fleet, order }, { members: read, isUnserved }, queueOf, staleMs) {
+  const members = read.map((member) => ({ ...member, isStale: staleMs !== undefined }))
+  /** @param {string} state */
+  const idsOf = (state) => members.filter((member) => stateOf(member) === state).map(({ memberId }) => memberId)
   const unserved = unservedIn(members)
   const troubles = [
     ...(isUnserved && members.length === 0 ? [banner('error', `${unservedText} Start a member.`)] : []),
@@ -77,6 +84,10 @@ export function membersContent({ fleet, order }, { members, isUnserved }, queueO
     troubles.push(banner('warning', `${unshown} more members are blocked, overloaded or being decommissioned.`))
   return {
     troubles: [
+      ...(areAllDead(members.map(stateOf))
+        ? [banner('error', 'The fleet has no live member, so nobody serves it. Start a member.')]
+        : deadBanners(fleet, idsOf('expired'))),
+      ...namingBanners('warning', 'Members whose lease renewal is late', fleet, idsOf('late'), lateAdvice),
       ...troubles,
       ...stuckBanners(fleet, members, queueOf),
       ...stoppedBanners(members),
@@ -89,7 +100,7 @@ export function membersContent({ fleet, order }, { members, isUnserved }, queueO
       .map((member) => [
         link(member.memberId, { fleet, owner: member.memberId }),
         badge(stateOf(member)),
-        lastHeard(member),
+        lastHeard(member, staleMs),
         isAlive(member) ? gauge(member.load) : undefined,
         isAlive(member) ? member.bytesPerSecond.toLocaleString() : undefined,
         member.owned.toLocaleString(),
@@ -103,25 +114,31 @@ export function membersContent({ fleet, order }, { members, isUnserved }, queueO
  * @param {Query} query
  * @param {{ total: number, entities: readonly Entity[], next?: string, partitions?: number }} page
  * @param {Entity} [named] In a fleet that is owned by partition, the entity whose name is the filter's text.
+ * @param {boolean} [isStale]
  * @returns {Content}
  */
-export function entitiesContent(query, { total, entities, next, partitions }, named) {
-  const { fleet } = query
+export function entitiesContent(query, { total, entities, next, partitions }, named, isStale = false) {
+  const { fleet, owner } = query
+  const isForeign = owner !== undefined && named?.owner !== owner
+  const whose = isForeign ? `, which ${shownName(owner)} does not own` : ''
   const shown = `${entities.length} of ${total.toLocaleString()}`
   const count = named !== undefined && total === 0 ? '' : `Partitions and other work: ${shown}. `
   const hint =
     named === undefined
       ? `Each entity belongs to one of ${partitions} partitions. Type its whole name to find it.`
-      : `An entity named ${shownName(named.entity)} belongs to the partition ${named.partition}.`
+      : `An entity named ${shownName(named.entity)} belongs to the partition ${named.partition}${whose}.`
   // The server sorts by name, which puts the partition 10 before 2.
   const listed = [...entities].sort((a, b) => (a.partition ?? Number.MAX_VALUE) - (b.partition ?? Number.MAX_VALUE))
+  if (named !== undefined && !isForeign) listed.unshift(named)
+  const dead = listed.flatMap((entity) => (entity.state === 'expired' && !isStale ? (entity.owner ?? []) : []))
   return {
+    troubles: deadBanners(fleet, [...new Set(dead)]),
     summary: partitions === undefined ? `Entities and shards: ${shown}.` : `${count}${hint}`,
     columns: ['Entity', ...(partitions === undefined ? [] : ['Partition']), 'State', ...termColumns],
-    rows: [...(named === undefined ? [] : [named]), ...listed].map(({ entity, partition, state, ...term }) => [
+    rows: listed.map(({ entity, partition, state, ...term }) => [
       link(entity, { fleet, entity }),
       ...(partitions === undefined ? [] : [partition?.toString()]),
-      badge(state),
+      badge(isStale ? 'unknown' : state),
       ...termCells(fleet, term),
     ]),
     more: next === undefined ? [] : [link('Next page', { ...query, after: next })],
@@ -136,7 +153,8 @@ export function entitiesContent(query, { total, entities, next, partitions }, na
  *   stuck: import('./model.js').StuckMessage | undefined,
  *   paused: import('./model.js').PausedEntity | undefined,
  * }} waiting
- * @param {Queue} [queue] Undefined until it has been read.
+ * @param {Queue | undefined} queue Undefined until it has been read.
+ * @param {boolean} isStale
  * @returns {Content}
  */
 export function entityContent(
@@ -145,9 +163,11 @@ export function entityContent(
   owners,
   { stuck, paused },
   queue,
+  isStale,
 ) {
   const it = partition === undefined || entity.startsWith('/') ? 'it' : `its partition ${partition}`
-  const isInDoubt = state !== 'held' && state !== 'vacant'
+  const [owns, when] = isStale ? ['owned', ' at the last reading'] : ['owns', '']
+  const isInDoubt = !isStale && state !== 'held' && state !== 'vacant'
   return {
     troubles: [
       ...(isInDoubt ? [banner('warning', `Its owner is ${state}: ${stateMeanings[state]}.`)] : []),
@@ -156,8 +176,8 @@ export function entityContent(
     ],
     summary:
       state === 'vacant'
-        ? `Nobody owns ${it} now.`
-        : `${shownName(owner ?? 'An unknown member')} owns ${it}: ${reasons[reason] ?? 'no reason is known'}.`,
+        ? `Nobody ${owns} ${it}${when || ' now'}.`
+        : `${shownName(owner ?? 'An unknown member')} ${owns} ${it}${when}: ${reasons[reason] ?? 'no reason is known'}.`,
     columns: termColumns,
     rows: owners.map((term) => termCells(fleet, term)).reverse(),
     more: [make('span', 'The newest owner comes first. Compaction of the log removes earlier ones.')],
@@ -181,6 +201,28 @@ export function banner(severity, ...parts) {
   element.dataset.severity = severity
   element.append(...parts)
   return element
+}
+
+/**
+ * @param {string} fleet
+ * @param {readonly string[]} ids
+ */
+function deadBanners(fleet, ids) {
+  return namingBanners('error', 'Dead members', fleet, ids, deadMemberRemedy.advice)
+}
+
+/**
+ * One banner for all these members, or none without any.
+ * @param {'error' | 'warning'} severity
+ * @param {string} title
+ * @param {string} fleet
+ * @param {readonly string[]} ids
+ * @param {string} advice
+ */
+function namingBanners(severity, title, fleet, ids, advice) {
+  return ids.length === 0
+    ? []
+    : [listBanner({ title, severity, advice }, ids, (owner) => linkToFleet({ fleet, owner }))]
 }
 
 /**

@@ -3,7 +3,18 @@
  * update takes no focus.
  */
 import { deadMemberRemedy } from './findings.js'
-import { lastHeard, messagesIn, rankOf, stateOf, sumsOf, unservedIn, unservedText, versionOf } from './members.js'
+import {
+  areAllDead,
+  lastHeard,
+  lateAdvice,
+  messagesIn,
+  rankOf,
+  stateOf,
+  sumsOf,
+  unservedIn,
+  unservedText,
+  versionOf,
+} from './members.js'
 import { banner, byId, cell, make, setText } from './overview.js'
 import { setChildren, tablePart } from './table.js'
 import { linkTo, linkToFleet, shownName } from './text.js'
@@ -16,6 +27,7 @@ import { linkTo, linkToFleet, shownName } from './text.js'
  *   readonly sums: HTMLElement,
  *   readonly body: HTMLElement,
  *   rank: number,
+ *   isOpenedByFilter: boolean,
  * }} Group
  */
 /**
@@ -24,7 +36,8 @@ import { linkTo, linkToFleet, shownName } from './text.js'
  *   readonly fleet: string,
  *   readonly member: Member,
  *   readonly rank: number,
- * }} Row
+ *   readonly words: string,
+ * }} Row The filter searches `words`.
  */
 /**
  * @typedef {{
@@ -51,7 +64,7 @@ const problems = [
     title: 'Fleets without a live member',
     advice: 'Start a member.',
     severity: 'error',
-    applies: (states) => states.includes('expired') && states.every((state) => state === 'expired' || state === 'gone'),
+    applies: areAllDead,
   },
   {
     title: 'Fleets with work that nobody serves',
@@ -85,7 +98,7 @@ const problems = [
   },
   {
     title: 'Fleets with a member whose lease renewal is late',
-    advice: 'Check that the member runs, reaches Kafka, and does not block its event loop.',
+    advice: lateAdvice,
     severity: 'warning',
     applies: (states) => states.includes('late'),
   },
@@ -112,16 +125,31 @@ export class Fleets {
    * @type {readonly string[]}
    */
   #unserved = []
+  /** Whether the rows were made while no news could come. */
+  #isCutOff = false
+  /** The text of the filter, in lower case. */
+  #filter = ''
 
   /** @param {Model} model */
   constructor(model) {
     this.#model = model
+    const filter = /** @type {HTMLInputElement} */ (byId('filter'))
+    filter.addEventListener('input', () => {
+      this.#filter = filter.value.trim().toLowerCase()
+      for (const group of this.#groups.values()) {
+        if (group.isOpenedByFilter) group.element.open = false
+        group.isOpenedByFilter = false
+      }
+      this.update([...this.#rows.keys()])
+    })
     setInterval(() => this.#tick(), 1_000)
   }
 
   /** @param {readonly string[]} roles */
   update(roles) {
-    const fleets = new Set(roles.flatMap((role) => this.#updateRow(role) ?? []))
+    const changed = this.#isCutOff === this.#model.isCutOff ? roles : [...roles, ...this.#rows.keys()]
+    this.#isCutOff = this.#model.isCutOff
+    const fleets = new Set(changed.flatMap((role) => this.#updateRow(role) ?? []))
     const before = this.#unserved
     if (this.#model.cluster !== undefined) this.#unserved = this.#model.cluster.unservedFleets ?? []
     for (const fleet of [...before, ...this.#unserved]) fleets.add(fleet)
@@ -129,7 +157,9 @@ export class Fleets {
     arrange(byId('fleet-list'), [...this.#groups])
     byId('fleets').hidden = this.#groups.size === 0
     byId('to-fleets').hidden = this.#groups.size === 0
-    setText(byId('to-fleets'), `${this.#groups.size} ${this.#groups.size === 1 ? 'fleet' : 'fleets'} below`)
+    const all = this.#groups.size
+    const shown = [...this.#groups.values()].filter(({ element }) => !element.hidden).length
+    setText(byId('to-fleets'), `${shown === all ? '' : `${shown} of `}${all} ${all === 1 ? 'fleet' : 'fleets'} below`)
     const banners = problems.flatMap((problem, rank) => {
       const names = [...this.#groups].flatMap(([fleet, group]) => (group.rank === rank ? [fleet] : []))
       return names.length === 0 ? [] : [banner(problem, names.sort(), (fleet) => linkToFleet({ fleet }))]
@@ -148,7 +178,8 @@ export class Fleets {
    */
   #updateRow(role) {
     const { status, receivedAt = 0 } = this.#model.roles.get(role) ?? {}
-    const { fleet, member } = status ?? {}
+    const fleet = status?.fleet
+    const member = status?.member && { ...status.member, isStale: this.#isCutOff }
     const known = this.#rows.get(role)
     if (fleet === undefined || member === undefined) {
       known?.element.remove()
@@ -156,9 +187,10 @@ export class Fleets {
       return known?.fleet
     }
     const element = known?.element ?? makeRow(role, member)
-    this.#rows.set(role, { element, fleet, member, rank: rankOf(member) })
     const { owned, weight, address, location } = member
     const [state, heard] = [stateOf(member), lastHeard(member, performance.now() - receivedAt)]
+    const words = [role, state, address, versionOf(member), location].join('\n').toLowerCase()
+    this.#rows.set(role, { element, fleet, member, rank: rankOf(member), words })
     const texts = [state, heard, owned.toLocaleString(), weight, address, versionOf(member), location]
     element.querySelectorAll('span').forEach((span, index) => {
       setText(span, shownName(String(texts[index] ?? '–')))
@@ -183,6 +215,13 @@ export class Fleets {
     group.element.dataset.severity = problem?.severity ?? ''
     setText(group.sums, members.length === 0 ? unservedText : sumsOf(members))
     arrange(group.body, rows)
+    const isMatch = `${fleet}\n${problem?.title ?? ''}`.toLowerCase().includes(this.#filter)
+    for (const [, { element, words }] of rows) element.hidden = !isMatch && !words.includes(this.#filter)
+    group.element.hidden = !isMatch && rows.every(([, { element }]) => element.hidden)
+    // A member that matches must be in sight. The fleet opens only once, so that the user can fold it again.
+    if (isMatch || group.element.hidden || group.element.open || group.isOpenedByFilter) return
+    group.element.open = true
+    group.isOpenedByFilter = true
   }
 }
 
@@ -214,7 +253,7 @@ function makeGroup(fleet) {
   link.href = linkToFleet({ fleet })
   line.append(link)
   element.append(summary, line, table)
-  return { element, sums, body, rank: problems.length }
+  return { element, sums, body, rank: problems.length, isOpenedByFilter: false }
 }
 
 /**

@@ -25,6 +25,7 @@ const model = new Model({
   connectionChanged() {
     showConnection()
     fleets.update([])
+    fleetPage.setCutOff(model.isCutOff)
     overview.update([])
     rolePage.update([])
   },

@@ -13,12 +13,23 @@ export function isAlive({ state }) {
 
 /** @param {Member} member */
 export function stateOf(member) {
+  if (member.isStale && member.state !== 'gone') return 'unknown'
   if (!isAlive(member)) return member.state
   if (member.isLate) return 'late'
   if (member.blocked !== undefined) return 'blocked'
   if (member.isStranded) return 'stranded'
   return member.isSaturated && member.state === 'live' ? 'saturated' : member.state
 }
+
+/**
+ * Whether a member has died, and none is left to take its work.
+ * @param {readonly string[]} states
+ */
+export function areAllDead(states) {
+  return states.includes('expired') && states.every((state) => state === 'expired' || state === 'gone')
+}
+
+export const lateAdvice = 'Check that the member runs, reaches Kafka, and does not block its event loop.'
 
 export const unservedText = 'Unserved: the fleet has stored state and no member, so its messages and timers wait.'
 

@@ -49,8 +49,9 @@
  *   readonly isBarred?: true,
  *   readonly silentMs?: number,
  *   readonly isLate: boolean,
+ *   readonly isStale?: boolean,
  *   readonly messages?: Messages,
- * }} Member
+ * }} Member The page sets `isStale` while it gets no news of the member.
  * @typedef {{
  *   readonly role: string,
  *   readonly state: string,
@@ -107,6 +108,10 @@ export class Model {
   /** Whether `roles` has every role that exists. */
   get isSettled() {
     return this.isComplete && this.cluster?.state === 'reachable'
+  }
+  /** Whether no news can come, because the console or Kafka is unreachable. */
+  get isCutOff() {
+    return this.lostAt !== undefined || this.cluster?.state === 'away'
   }
   /** @type {{ changed(roles: readonly string[]): void, connectionChanged(): void }} */
   #listener

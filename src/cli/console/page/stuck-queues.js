@@ -2,17 +2,19 @@
  * Reads the queues of stuck entities in the background. Only a queue has the text of an error, or the reason of a hold.
  *
  * A queue costs a read of a whole partition. So one is read at a time, and again only when its error has another name
- * or code, or its attempts have doubled.
+ * or code, or its attempts have doubled. A read that failed, as in an outage, is repeated after a pause.
  */
 
 /** @typedef {import('./fleet-tables.js').Queue} Queue */
+
+const againAfterMs = 10_000
 
 export class StuckQueues {
   #fleet
   #closing = new AbortController()
   /**
-   * By entity, the last queue and the failure for which it was read.
-   * @type {Map<string, { id: string, failure: string, queue: Queue }>}
+   * By entity, the last queue, the failure for which it was read, and when, in ms of `performance.now()`.
+   * @type {Map<string, { id: string, failure: string, queue: Queue, at: number }>}
    */
   #read = new Map()
   /** Set while a queue is being read. */
@@ -34,10 +36,11 @@ export class StuckQueues {
   of({ entity, id, attempts, error, reason }) {
     const failure = JSON.stringify([id, error, reason, Math.floor(Math.log2(attempts))])
     const last = this.#read.get(entity)
-    if (last?.failure !== failure && !this.#isReading) {
+    const isDue = last !== undefined && 'problem' in last.queue && performance.now() - last.at > againAfterMs
+    if ((last?.failure !== failure || isDue) && !this.#isReading) {
       this.#isReading = true
       void this.#ask(entity).then((queue) => {
-        this.#read.set(entity, { id, failure, queue })
+        this.#read.set(entity, { id, failure, queue, at: performance.now() })
         this.#isReading = false
       })
     }
