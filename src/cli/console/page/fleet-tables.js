@@ -397,7 +397,7 @@ function badge(state) {
 
 /** @param {number} load */
 function gauge(load) {
-  const element = make('span', `${Math.round(load * 100)} %`)
+  const element = make('span', `${Math.round(load * 100)}\u00a0%`)
   element.prepend(Object.assign(make('meter'), { value: load, low: 0.7, high: 0.85, optimum: 0, ariaHidden: 'true' }))
   return element
 }
