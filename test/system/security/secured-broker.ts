@@ -18,10 +18,11 @@ export interface SecuredBroker {
   /** The listener without log-in, whose clients are super users. */
   readonly bootstrap: readonly string[]
   readonly node: KafkaNode
+  readonly nodes: readonly KafkaNode[]
   /** Of the listener with TLS and SASL. */
   readonly address: string
   readonly ssl: { readonly ca: string; readonly cert: string; readonly key: string; readonly passphrase: string }
-  /** Logs in as `CN=app`, without SASL. */
+  /** Logs in as `CN=app`, without SASL. Only a cluster of one node has that listener. */
   readonly byCertificate: KafkaConfig
   /** Every credential, accepted or not. */
   readonly secrets: readonly string[]
@@ -67,7 +68,7 @@ export async function startSecuredBroker(
     ...kind,
     saslUsers: { app: password },
     tlsKeystore: keystore,
-    moreListeners: [`SSL://127.0.0.1:${tlsPort}`],
+    moreListeners: kind.nodes === 1 ? [`SSL://127.0.0.1:${tlsPort}`] : [],
     overrides: {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'super.users': 'User:ANONYMOUS',
@@ -92,6 +93,7 @@ export async function startSecuredBroker(
   return {
     bootstrap,
     node,
+    nodes,
     address,
     ssl,
     byCertificate: { brokers: [`127.0.0.1:${tlsPort}`], ssl },
