@@ -1,6 +1,6 @@
 /**
- * Whose registrations a winner removes with its first lease. Registrations have no heartbeats, so this is how those of
- * dead members go.
+ * Whose registrations a winner removes with its first lease. That is how those of a dead leader go, and of
+ * dead standbys that `signs-of-life.ts` has not removed.
  *
  * A living member that was swept registers again at the end of the queue. After an outage of its own a winner sweeps
  * nobody, because the others may have had the same outage: see `lastErrorAt`.

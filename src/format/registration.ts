@@ -46,3 +46,11 @@ export function decodeRegistration(bytes: Uint8Array): Registration {
   expectEnd(reader)
   return { member, registeredAt }
 }
+
+/** No member's id begins with this. A tombstone for it and the offset of a registration is a *sign of life*. */
+export const signPrefix = '~alive-'
+
+/** The name under which the registration at `offset` gives its signs of life. */
+export function signOf(offset: bigint): MemberId {
+  return `${signPrefix}${offset}` as MemberId
+}

@@ -30,7 +30,7 @@ export interface RoleInLog {
   readonly registrations: readonly RegistrationInLog[]
 }
 
-/** Everything visible of the role, in offset order. */
+/** Everything visible of the role but the standbys' signs of life, in offset order. */
 export async function roleInLog(bootstrap: readonly string[], topic: string, role: string): Promise<RoleInLog> {
   const leases: LeaseInLog[] = []
   const registrations: RegistrationInLog[] = []
@@ -40,6 +40,7 @@ export async function roleInLog(bootstrap: readonly string[], topic: string, rol
     if (key.role !== role) continue
     const gone = isTombstone(raw.value)
     if (key.kind === 'registration') {
+      if (key.member.startsWith('~alive-')) continue
       registrations.push({ offset: raw.offset, member: key.member, isTombstone: gone, raw })
       continue
     }

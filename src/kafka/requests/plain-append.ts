@@ -1,13 +1,28 @@
 /** Appends records outside a transaction. A lost response may double them. */
 import { coordinationError, retriableError, withBrokerAdvice } from '../../base/errors.js'
+import { groupBy } from '../../base/maps.js'
+import type { ApiRequest } from './api-table.js'
 import type { Cluster } from './cluster.js'
 import type { Deadline } from './deadline.js'
 import { produceUntilResponse } from './produce.js'
-import type { ProducedBatch } from './record-types.js'
+import type { ProducedBatch, ProducedRecord } from './record-types.js'
 import type { PartitionRecords } from './transaction.js'
 
 export function plainBatch(records: ProducedBatch['records']): ProducedBatch {
   return { producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records }
+}
+
+/** One request for records whose partitions have the same leader. Its sender neither retries nor reads the response. */
+export function plainProduce(
+  topic: string,
+  records: readonly { readonly partition: number; readonly record: ProducedRecord }[],
+  timeoutMs: number,
+): ApiRequest<'Produce'> {
+  const partitions = [...groupBy(records, ({ partition }) => partition)].map(([partition, own]) => ({
+    partition,
+    batch: plainBatch(own.map(({ record }) => record)),
+  }))
+  return { api: 'Produce', transactionalId: null, timeoutMs, topics: [{ topic, partitions }] }
 }
 
 /**

@@ -72,3 +72,12 @@ function registeredUnder(key: Uint8Array | null, role: string): string | undefin
 function incarnationOf(headers: Headers): Incarnation | undefined {
   return decodeIncarnation(headers.find(([name]) => name === incarnationHeader)?.[1])
 }
+
+/** When the member's registration got a tombstone outside a transaction, by the log's stamps. */
+export function removalsIn(batches: readonly StoredBatch[], role: string, member: string): readonly number[] {
+  const removes = ({ key, value }: StoredBatch['records'][number]): boolean =>
+    value === null && registeredUnder(key, role) === member
+  return batches
+    .filter((one) => one.producerId < 0n && one.records.some(removes))
+    .map((one) => Number(one.maxTimestamp))
+}

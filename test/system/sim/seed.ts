@@ -13,6 +13,7 @@ import { runJobStory } from './jobs/story.js'
 import { coordinationTopic, groupId } from './names.js'
 import { falseSightings } from './newcomer-checkers.js'
 import { Newcomers } from './newcomers.js'
+import { runQueueStory } from './queue-story.js'
 import { stepMs, World } from './world.js'
 
 export interface Verdict {
@@ -26,7 +27,7 @@ export interface Verdict {
 const restMs = 30_000
 
 /**
- * Each even seed goes on with a story of jobs, and every other one of them with the story of a night.
+ * Each even seed goes on with a story of jobs, and then with the story of a queue or of a night.
  * The odd seeds alternate with a story of exits, and with two stories of hangs. These have a
  * cluster and random numbers of their own, so they shift nothing in the first.
  */
@@ -34,7 +35,8 @@ export async function runSeed(seed: number): Promise<Verdict> {
   const first = await runLeadStory(new World(seed))
   if (seed % 2 === 0) {
     const second = joined(first, 'jobs', await runJobStory(seed))
-    return seed % 4 === 0 ? second : joined(second, 'night', await runNightStory(seed))
+    if (seed % 4 === 0) return joined(second, 'queue', await runQueueStory(seed))
+    return joined(second, 'night', await runNightStory(seed))
   }
   if (seed % 4 === 1) {
     return joined(first, 'exits', await runLeadStory(new World(seed ^ 0x2545f491, { setting: { hasExits: true } })))

@@ -1,0 +1,121 @@
+/** Dead standbys leave the queue, and live ones keep their places. The simulation's story of a queue adds random faults. */
+import { expect, test } from 'vitest'
+import { Fleet } from '../../../src/fleet/index.js'
+import { type ClientOptions, decodeKey } from '../../../src/index.js'
+import { RequestFailure } from '../../../src/kafka/requests/connection.js'
+import { silentLogger } from '../../support/logger.js'
+import { clock, cluster, durationOf, newClient, useCluster, withDelays } from '../../support/memory.js'
+import { probedClient } from '../probed-client.js'
+
+const role = 'controller'
+
+useCluster(withDelays)
+
+async function standby(memberId: string, options: Partial<ClientOptions> = {}) {
+  const link = cluster.link()
+  const client = newClient({ memberId, kafka: link, logger: silentLogger, ...options })
+  const acquired = client.acquire(role)
+  acquired.catch(() => undefined)
+  await clock.advance(100)
+  return { link, acquired }
+}
+
+async function lead(options: Partial<ClientOptions> = {}) {
+  const client = newClient({ memberId: 'leader', ...options })
+  const leadership = await clock.settle(client.acquire(role))
+  const roster = async () => (await clock.settle(client.describe(role))).roster
+  return { leadership, roster, queue: async () => (await roster()).map(({ memberId }) => memberId) }
+}
+
+const signs = () =>
+  cluster.committed('__coordination_state').filter(({ key }) => key !== null && String(key).includes('~alive-'))
+
+test.each([
+  [3_000, 40_000],
+  [30_000, 50_000],
+  [120_000, 170_000],
+])('with a lease of %s ms, 12 dead standbys are gone after %s ms, and the handover is prompt', async (leaseMs, ms) => {
+  const { leadership, queue } = await lead({ leaseMs })
+  for (let count = 0; count < 12; count++) (await standby(`dead-${count}`, { leaseMs })).link.cut()
+  const { acquired } = await standby('live', { leaseMs })
+  await clock.advance(26_000)
+  expect(await queue()).toHaveLength(13)
+  await clock.advance(ms - 26_000)
+  expect(await queue()).toEqual(['live'])
+  expect(await durationOf(Promise.all([leadership.resign(), acquired]))).toBeLessThan(100)
+})
+
+test('a sign is a plain tombstone that names the registration, and comes at most every 8 s', async () => {
+  const { roster } = await lead({ leaseMs: 3_000 })
+  await standby('live', { leaseMs: 3_000 })
+  const before = await roster()
+  await clock.advance(85_000)
+  expect(await roster()).toMatchObject([{ memberId: 'live', offset: before[0]?.offset }])
+  expect(signs().length).toBeOneOf([10, 11])
+  for (const { key, value, producerId } of signs())
+    expect([decodeKey(key ?? new Uint8Array()), value, producerId]).toEqual([
+      { kind: 'registration', role, member: `~alive-${before[0]?.offset}` },
+      null,
+      -1n,
+    ])
+})
+
+test('a standby that was removed alive joins the end of the queue', async () => {
+  const { queue } = await lead()
+  const { link } = await standby('first')
+  await standby('second')
+  link.cut()
+  await clock.advance(60_000)
+  link.heal()
+  await clock.advance(10_000)
+  expect(await queue()).toEqual(['second', 'first'])
+})
+
+test('a standby that has never given a sign stays, and the failures of its signs are no problem', async () => {
+  const { queue } = await lead()
+  const { client, connection, warnings } = probedClient('mute')
+  connection.always('Produce', ({ channel }, pass) => (channel === 'upkeep' ? 'silent' : pass()))
+  client.acquire(role).catch(() => undefined)
+  await clock.advance(300_000)
+  expect([signs(), await queue(), warnings(''), client.health().isHealthy]).toEqual([[], ['mute'], [], true])
+})
+
+test('a standby keeps its place while a limit on connections closes the socket of its signs', async () => {
+  const { roster } = await lead()
+  const { client, connection } = probedClient('limited')
+  client.acquire(role).catch(() => undefined)
+  await clock.advance(1_000)
+  const before = await roster()
+  connection.always('Produce', ({ channel }, pass) => {
+    if (channel === 'upkeep') throw new RequestFailure('closed', 'it gives way', { written: false })
+    return pass()
+  })
+  await clock.advance(300_000)
+  expect(await roster()).toMatchObject([{ offset: before[0]?.offset }])
+  const channels = connection.of('Produce').map(({ channel }) => channel)
+  expect(channels.filter((channel) => channel === 'work')).toHaveLength(1)
+})
+
+test('the signs of many roles share their requests', async () => {
+  const roles = Array.from({ length: 200 }, (_, index) => `role-${index}`)
+  const leader = newClient({ memberId: 'leader' })
+  await clock.settle(Promise.all(roles.map((one) => leader.acquire(one))))
+  const { client, connection } = probedClient('standby')
+  for (const one of roles) client.acquire(one).catch(() => undefined)
+  await clock.advance(60_000)
+  expect(signs().length).toBeGreaterThan(1_000)
+  expect(connection.of('Produce').filter(({ channel }) => channel === 'upkeep').length).toBeLessThan(signs().length / 5)
+})
+
+test('members of a fleet give no signs', async () => {
+  for (const memberId of ['a', 'b'])
+    await clock.settle(new Fleet({ client: newClient({ memberId }), name: 'shop' }).join())
+  await clock.advance(60_000)
+  expect(signs()).toEqual([])
+})
+
+test("no member's id may look like a sign", () => {
+  expect(() => newClient({ memberId: '~alive-7' })).toThrow(
+    expect.objectContaining({ code: 'CONFIG', option: 'memberId', message: expect.stringContaining('~alive-7') }),
+  )
+})
