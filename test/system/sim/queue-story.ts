@@ -58,7 +58,7 @@ export async function runQueueStory(seed: number): Promise<Verdict> {
   for (const [{ memberId }, absence] of absences) {
     const isDead = absence.to === Number.POSITIVE_INFINITY
     const removals = removalsIn(log, role, memberId)
-    for (const at of removals.filter((one) => !excuses(absence, outage, one, lagMs)))
+    for (const at of removals.filter((one) => !excuses(absence, outage, one)))
       violations.push(`${memberId} was removed at ${at}, and was away from ${absence.from} to ${absence.to}`)
     if (
       isDead &&
@@ -87,11 +87,11 @@ function lengthOf(absence: Absence | undefined): number {
   return absence === undefined ? 0 : absence.to - absence.from
 }
 
-/** Whether the standby had been away for long at `at`, by its own fault or together with an outage. The leader may learn of its return `lagMs` late. */
-function excuses(own: Absence, outage: Absence | undefined, at: number, lagMs: number): boolean {
+/** Whether the standby had been away for long at `at`, by its own fault or together with an outage. The leader may learn of its return a little late. */
+function excuses(own: Absence, outage: Absence | undefined, at: number): boolean {
   const meets = outage !== undefined && outage.from < own.to + returnMs && own.from < outage.to
   const joined = meets ? [{ from: Math.min(own.from, outage.from), to: Math.max(own.to, outage.to) }] : []
-  return [own, ...joined].some(({ from, to }) => Math.min(at, to) - from >= toleratedMs && at <= to + returnMs + lagMs)
+  return [own, ...joined].some(({ from, to }) => Math.min(at, to) - from >= toleratedMs && at <= to + 2 * returnMs)
 }
 
 /** `begin` returns how the fault ends. */
