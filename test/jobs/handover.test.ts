@@ -1,8 +1,9 @@
 /** A job leaves a process in which a run hangs, or in which its runs keep failing. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { DueRun, Leadership, ScheduleOptions } from '../../src/index.js'
+import type { ArrivedRequest } from '../../src/testing/memory/fault-rules.js'
 import { warningsTo } from '../support/logger.js'
-import { clock, failure, newClient, pause, record, until, withOrders, written } from '../support/memory.js'
+import { clock, cluster, failure, newClient, pause, record, until, withOrders, written } from '../support/memory.js'
 import { killProcess, startProcess, useProcesses } from '../support/memory-processes.js'
 
 const [second, minute] = [1_000, 60_000]
@@ -194,7 +195,18 @@ describe('a job that keeps failing', () => {
     },
   )
 
-  test('is offered to a dead standby every 10 minutes, and to a new one at once', async () => {
+  test('is not offered again to a dead standby that has left the queue', async () => {
+    const broken = await replica('a', everyFive, fail)
+    killProcess(await replica('dead', everyFive, succeed))
+    await clock.advance(15 * minute)
+    expect(broken.handovers()).toBe(1)
+  })
+
+  test('is offered every 10 minutes to a dead standby that gave no signs, and to a new one at once', async () => {
+    const isSign = ({ request }: ArrivedRequest) =>
+      request.api === 'Produce' &&
+      Buffer.from(request.topics[0]?.partitions[0]?.batch.records[0]?.key ?? []).includes('~alive-')
+    cluster.rule({ api: 'Produce', when: isSign, times: Infinity }, { do: 'drop' })
     const broken = await replica('a', everyFive, fail)
     killProcess(await replica('dead', everyFive, succeed))
     await clock.advance(9 * minute)

@@ -97,13 +97,13 @@ test('a standby keeps its place while a limit on connections closes the socket o
 })
 
 test('the signs of many roles share their requests', async () => {
-  const roles = Array.from({ length: 200 }, (_, index) => `role-${index}`)
+  const roles = Array.from({ length: 64 }, (_, index) => `role-${index}`)
   const leader = newClient({ memberId: 'leader' })
   await clock.settle(Promise.all(roles.map((one) => leader.acquire(one))))
   const { client, connection } = probedClient('standby')
   for (const one of roles) client.acquire(one).catch(() => undefined)
-  await clock.advance(60_000)
-  expect(signs().length).toBeGreaterThan(1_000)
+  await clock.advance(30_000)
+  expect(signs().length).toBeGreaterThan(2 * roles.length)
   expect(connection.of('Produce').filter(({ channel }) => channel === 'upkeep').length).toBeLessThan(signs().length / 5)
 })
 

@@ -7,8 +7,8 @@ import type { Counts } from './counts.js'
 export type Minimums = Readonly<Record<string, number>>
 
 export const minimumsOfRoles: Minimums = {
-  'queue, standby: kept its place through a fault of over 20 s': 60,
-  'queue, standby: removed after its death': 60,
+  'queue, standby: kept its place through a fault of over 20 s': 400,
+  'queue, standby: removed after its death': 120,
   'queue, standby: removed after a long fault, and back': 25,
   'exits, notice: prompt': 50,
   'exits, notice: lost': 50,
