@@ -453,7 +453,7 @@ describeWithChromium('the page', () => {
     await (await open(url)).until(`${text('#fleet-findings')}.includes('nobody serves')`)
     const page = await open(`${url}?fleet=tenants`)
     await page.until(`${text('#fleet-troubles')}.includes('Nobody serves the partitions')`)
-    expect(await page.evaluate(text('#fleet-table'))).toMatch(/saturated.*75 %789/)
+    expect(await page.evaluate(text('#fleet-table'))).toMatch(/saturated.*75\u00a0%789/)
   })
 
   test('is quick with a thousand roles and a hundred renewals a second', async () => {
