@@ -1,10 +1,70 @@
 # Prometheus rules for the metrics of mandate/metrics. The times suit the default lease; raise them for a longer one.
-# Scrape at least once a minute.
+# Scrape at least once a minute, with honor_labels: true. Otherwise a target's label role replaces ours.
 # The labels cluster and namespace keep staging apart from production. Series without them work too.
 # A role that all processes have left has no series. required-roles.yml alerts on that.
 groups:
   - name: mandate
     rules:
+      # increase() misses what a process counts before its first scrape. So for a process that began within the window,
+      # these rules take the counter's value, if that is higher. An old process that is a new target brings no old events.
+      - record: mandate:age_seconds
+        expr: time() - last_over_time(mandate_start_time_seconds[3h])
+      - record: mandate_runs:increase3m
+        expr: >
+          sum by (cluster, namespace, job, role, outcome) (
+            increase(mandate_runs_total{outcome=~"done|failed",reason!="retried"}[3m]) > last_over_time(mandate_runs_total{outcome=~"done|failed",reason!="retried"}[3m])
+            or last_over_time(mandate_runs_total{outcome=~"done|failed",reason!="retried"}[3m]) and on (cluster, namespace, job, instance) mandate:age_seconds < 3 * 60
+            or increase(mandate_runs_total{outcome=~"done|failed",reason!="retried"}[3m])
+          )
+      - record: mandate_runs:increase30m
+        expr: >
+          sum by (cluster, namespace, job, role, outcome) (
+            increase(mandate_runs_total{outcome=~"done|failed",reason!="retried"}[30m]) > last_over_time(mandate_runs_total{outcome=~"done|failed",reason!="retried"}[30m])
+            or last_over_time(mandate_runs_total{outcome=~"done|failed",reason!="retried"}[30m]) and on (cluster, namespace, job, instance) mandate:age_seconds < 30 * 60
+            or increase(mandate_runs_total{outcome=~"done|failed",reason!="retried"}[30m])
+          )
+      - record: mandate_runs:increase3h
+        expr: >
+          sum by (cluster, namespace, job, role, outcome) (
+            increase(mandate_runs_total{outcome=~"done|failed",reason!="retried"}[3h]) > last_over_time(mandate_runs_total{outcome=~"done|failed",reason!="retried"}[3h])
+            or last_over_time(mandate_runs_total{outcome=~"done|failed",reason!="retried"}[3h]) and on (cluster, namespace, job, instance) mandate:age_seconds < 3 * 3600
+            or increase(mandate_runs_total{outcome=~"done|failed",reason!="retried"}[3h])
+          )
+      - record: mandate_failed_terms:increase15m
+        expr: >
+          sum by (cluster, namespace, job, role, reason) (
+            increase(mandate_failed_terms_total[15m]) > last_over_time(mandate_failed_terms_total[15m])
+            or last_over_time(mandate_failed_terms_total[15m]) and on (cluster, namespace, job, instance) mandate:age_seconds < 15 * 60
+            or increase(mandate_failed_terms_total[15m])
+          )
+      - record: mandate_failed_terms:increase1h
+        expr: >
+          sum by (cluster, namespace, job, role, reason) (
+            increase(mandate_failed_terms_total[1h]) > last_over_time(mandate_failed_terms_total[1h])
+            or last_over_time(mandate_failed_terms_total[1h]) and on (cluster, namespace, job, instance) mandate:age_seconds < 3600
+            or increase(mandate_failed_terms_total[1h])
+          )
+      - record: mandate_losses:increase15m
+        expr: >
+          sum by (cluster, namespace, job, role) (
+            increase(mandate_losses_total{reason!="closed"}[15m]) > last_over_time(mandate_losses_total{reason!="closed"}[15m])
+            or last_over_time(mandate_losses_total{reason!="closed"}[15m]) and on (cluster, namespace, job, instance) mandate:age_seconds < 15 * 60
+            or increase(mandate_losses_total{reason!="closed"}[15m])
+          )
+      - record: mandate_late_renewals:increase15m
+        expr: >
+          sum by (cluster, namespace, job, instance, role) (
+            increase(mandate_late_renewals_total[15m]) > last_over_time(mandate_late_renewals_total[15m])
+            or last_over_time(mandate_late_renewals_total[15m]) and on (cluster, namespace, job, instance) mandate:age_seconds < 15 * 60
+            or increase(mandate_late_renewals_total[15m])
+          )
+      - record: mandate_unknown_commits:increase15m
+        expr: >
+          sum by (cluster, namespace, job, role) (
+            increase(mandate_guarded_writes_total{outcome="commit_unknown"}[15m]) > last_over_time(mandate_guarded_writes_total{outcome="commit_unknown"}[15m])
+            or last_over_time(mandate_guarded_writes_total{outcome="commit_unknown"}[15m]) and on (cluster, namespace, job, instance) mandate:age_seconds < 15 * 60
+            or increase(mandate_guarded_writes_total{outcome="commit_unknown"}[15m])
+          )
       - alert: MandateNoLeader
         # Scrapes can miss all holders of a busy lock. So many terms count as a leader, unless they fail.
         expr: >
@@ -30,14 +90,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is unhealthy in {{ $labels.fleet }}. The fleet's health() gives the reason."
       - alert: MandateLeaderFlapping
-        expr: sum by (cluster, namespace, job, role) (increase(mandate_losses_total{reason!="closed"}[15m])) > 3
+        expr: mandate_losses:increase15m > 3
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.role }} keeps losing its leader. See the reason label of mandate_losses_total."
       - alert: MandateLeaderFailing
         expr: >
-          sum by (cluster, namespace, job, role) (increase(mandate_failed_terms_total{reason="error"}[1h])) > 3.5
-          and sum by (cluster, namespace, job, role) (increase(mandate_failed_terms_total{reason="error"}[15m])) > 0
+          sum by (cluster, namespace, job, role) (mandate_failed_terms:increase1h{reason="error"}) > 3.5
+          and sum by (cluster, namespace, job, role) (mandate_failed_terms:increase15m{reason="error"}) > 0
         labels: { severity: warning }
         annotations:
           summary: "The function that leads {{ $labels.role }} keeps throwing or timing out. The replicas log the error."
@@ -64,7 +124,7 @@ groups:
         annotations:
           summary: "The processes that lead {{ $labels.role }} keep ending. Read the last lines of their logs."
       - alert: MandateRenewalsLate
-        expr: increase(mandate_late_renewals_total[15m]) > 2.5
+        expr: mandate_late_renewals:increase15m > 2.5
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} renews its lease on {{ $labels.role }} late. Look for a blocked event loop or slow brokers."
@@ -78,7 +138,7 @@ groups:
         annotations:
           summary: "More than 5% of the writes of {{ $labels.role }} fail. See the outcome label of mandate_guarded_writes_total."
       - alert: MandateCommitUnknown
-        expr: sum by (cluster, namespace, job, role) (increase(mandate_guarded_writes_total{outcome="commit_unknown"}[15m])) > 0
+        expr: mandate_unknown_commits:increase15m > 0
         labels: { severity: warning }
         annotations:
           summary: "A commit of {{ $labels.role }} got no response. Check whether its records are in the topic before you write them again."
@@ -92,14 +152,14 @@ groups:
         # Runs have failed for good, and none has succeeded on any replica. The three windows suit frequent and rare jobs.
         expr: >
           (
-            sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="failed",reason!="retried"}[3m])) > 1.5
-            unless sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="done"}[3m])) > 0
+            sum by (cluster, namespace, job, role) (mandate_runs:increase3m{outcome="failed"}) > 1.5
+            unless sum by (cluster, namespace, job, role) (mandate_runs:increase3m{outcome="done"}) > 0
           ) or (
-            sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="failed",reason!="retried"}[30m])) > 1.5
-            unless sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="done"}[30m])) > 0
+            sum by (cluster, namespace, job, role) (mandate_runs:increase30m{outcome="failed"}) > 1.5
+            unless sum by (cluster, namespace, job, role) (mandate_runs:increase30m{outcome="done"}) > 0
           ) or (
-            sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="failed",reason!="retried"}[3h])) > 0
-            unless sum by (cluster, namespace, job, role) (increase(mandate_runs_total{outcome="done"}[3h])) > 0
+            sum by (cluster, namespace, job, role) (mandate_runs:increase3h{outcome="failed"}) > 0
+            unless sum by (cluster, namespace, job, role) (mandate_runs:increase3h{outcome="done"}) > 0
           )
         for: 1m
         labels: { severity: warning }
@@ -137,7 +197,14 @@ groups:
         annotations:
           summary: "Messages of {{ $labels.fleet }} are over a minute late. Run mandate fleet messages."
       - alert: MandateDeadLetters
-        expr: sum by (cluster, namespace, job, fleet, topic) (increase(mandate_feed_dead_letters_total[10m]) > 0 or (mandate_feed_dead_letters_total > 0 unless mandate_feed_dead_letters_total offset 10m))
+        # The series begins with the first dead letter. That it is new says nothing if the target is new too.
+        expr: >
+          sum by (cluster, namespace, job, fleet, topic) (
+            increase(mandate_feed_dead_letters_total[10m]) > 0
+            or last_over_time(mandate_feed_dead_letters_total[10m]) > 0 and on (cluster, namespace, job, instance) mandate:age_seconds < 10 * 60
+            or (mandate_feed_dead_letters_total > 0 unless mandate_feed_dead_letters_total offset 10m)
+            unless on (cluster, namespace, job, instance) (mandate_start_time_seconds unless mandate_start_time_seconds offset 10m)
+          )
         labels: { severity: warning }
         annotations:
           summary: "The feed of {{ $labels.topic }} is writing dead letters. Their mandate-error header gives the reason."

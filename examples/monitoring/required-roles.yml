@@ -1,6 +1,7 @@
 # Prometheus rules for the roles that must always have a leader. Replace these names, which are those of the examples, with yours.
 # Leave out locks and migrations, which are vacant on purpose.
 # If one Prometheus scrapes staging and production, repeat each rule with a matcher such as namespace="production".
+# Scrape with honor_labels: true. Otherwise a target's label role replaces ours, and these rules fire for ever.
 groups:
   - name: mandate-required-roles
     rules:

@@ -59,7 +59,7 @@ export function collectMetrics(options: MetricsOptions): void {
   checkOptions(options)
   const { client, registry, roleLabel = (role) => role } = options
   const { services, closing, fleets } = internalsOf(client)
-  const shared = registeredOn(registry)
+  const shared = registeredOn(registry, services.runtime.wallNow())
   if (closing.aborted || shared.sources.has(client)) return
   const labelOf = roleLabeller(services, shared, roleLabel)
   shared.sources.set(client, {
@@ -77,7 +77,7 @@ export function collectMetrics(options: MetricsOptions): void {
   whenAborted(closing, () => shared.sources.delete(client))
 }
 
-function registeredOn(registry: AnyRegistry): Registered {
+function registeredOn(registry: AnyRegistry, now: number): Registered {
   const present = registry.getSingleMetric(keyMetric)
   const known = present && registered.get(present)
   if (known !== undefined) return known
@@ -88,7 +88,7 @@ function registeredOn(registry: AnyRegistry): Registered {
   const sources = new Map<CoordinationClient, GaugeSource>()
   // The gauges go first: reading them introduces the roles of standbys, whose zeros then appear in the same scrape.
   registerGauges(registry, sources)
-  const instruments = registerInstruments(registry)
+  const instruments = registerInstruments(registry, now)
   const made: Registered = { instruments, sources, labels: new Set(), introduce: (role) => zeroRole(instruments, role) }
   registered.set(registry.getSingleMetric(keyMetric) as object, made)
   return made

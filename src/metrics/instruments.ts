@@ -33,12 +33,20 @@ export interface Instruments {
 const requestSeconds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 const leaseSeconds = [1, 2, 2.5, 3, 5, 10, 12.5, 15, 20, 30, 32.5, 35, 45, 60, 120]
 
-export function registerInstruments(registry: AnyRegistry): Instruments {
+/** `startedAt` is the time, in ms since 1970. */
+export function registerInstruments(registry: AnyRegistry, startedAt: number): Instruments {
   const registers = [registry as Registry]
   const counter = <Label extends string>(name: string, labelNames: Label[], help: string) =>
     new Counter({ name, help, labelNames, registers })
   const histogram = <Label extends string>(name: string, labelNames: Label[], help: string, buckets = requestSeconds) =>
     new Histogram({ name, help, labelNames, buckets, registers })
+  // By this, the alerts tell new events in a first scrape from those of an old process that is a new target.
+  new Gauge({
+    name: 'mandate_start_time_seconds',
+    help: 'When the counters of this process began at zero, in seconds since 1970.',
+    aggregator: 'min',
+    registers,
+  }).set(startedAt / 1_000)
   const healed = counter('mandate_healed_transactions_total', ['cause'], 'Open transactions that this process aborted.')
   for (const cause of ['left-open', 'lost-marker']) healed.inc({ cause }, 0)
   return {

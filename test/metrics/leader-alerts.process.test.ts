@@ -13,9 +13,11 @@ const threw = 'mandate_failed_terms_total{reason="error"}'
 const abandoned = 'mandate_failed_terms_total{reason="abandoned"}'
 const done = 'mandate_runs_total{outcome="done"}'
 const failed = 'mandate_runs_total{outcome="failed"}'
+const started = 'mandate_start_time_seconds{}'
 
 interface Process {
   readonly instance: string
+  readonly startedAt: number
   readonly counters: Record<string, number>
 }
 
@@ -68,6 +70,12 @@ class Service {
     return this
   }
 
+  /** Time passes, and Prometheus does not scrape the service. */
+  waitUnseen(seconds: number): this {
+    this.seconds += seconds
+    return this
+  }
+
   repeat(minutes: number, step: (service: this) => unknown): this {
     for (const end = this.seconds + minutes * 60; this.seconds < end; ) step(this)
     return this
@@ -84,15 +92,21 @@ class Service {
   }
 
   #start(instance = `pod-${this.#started++}`): void {
-    this.#queue.push({ instance, counters: { [won]: 0, [threw]: 0, [abandoned]: 0, [done]: 0, [failed]: 0 } })
+    this.#queue.push({
+      instance,
+      startedAt: this.seconds,
+      counters: { [won]: 0, [threw]: 0, [abandoned]: 0, [done]: 0, [failed]: 0 },
+    })
   }
 
   #scrape(): void {
-    for (const [place, { instance, counters }] of this.#queue.entries()) {
+    for (const [place, { instance, startedAt, counters }] of this.#queue.entries()) {
       const term = place === 0 ? this.#term : undefined
+      const always = { ...counters, [started]: startedAt }
       const gauges = { 'mandate_held{}': Number(term !== undefined), 'mandate_term{}': term }
-      for (const [name, value] of Object.entries({ ...counters, ...(this.isInElection && gauges) })) {
-        const series = name.replace('{', `{job="app",role="${this.#role}",instance="${instance}",`)
+      for (const [name, value] of Object.entries({ ...always, ...(this.isInElection && gauges) })) {
+        const role = name === started ? '' : `role="${this.#role}",`
+        const series = name.replace('{', `{job="app",${role}instance="${instance}",`)
         const values = this.series.get(series) ?? []
         values[this.seconds / scrapeSeconds] = value
         this.series.set(series, values)
@@ -165,6 +179,33 @@ describeUnless(missingPromtool, 'the alerts', () => {
       expectAlerts(new Service(replicas).wait(60).deploy(label).deploy(label).wait(600), [])
     })
 
+    test(`fire for a run that fails before the first scrape, as that of the night before did (${label})`, () => {
+      const service = new Service(1)
+        .wait(60)
+        .count(failed)
+        .wait(4 * 3_600)
+      expectAlerts(service.restart(label).elect().count(failed).wait(180), [alert('JobFailing')])
+      expectAlerts(service.wait(3 * 3_600), [], { ever: false })
+    })
+
+    test(`end when a run succeeds before the first scrape (${label})`, () => {
+      const service = new Service(1)
+        .wait(60)
+        .count(done)
+        .wait(4 * 3_600)
+        .count(failed)
+        .wait(180)
+      expectAlerts(service.restart(label).elect().count(done).wait(90), [], { ever: false })
+    })
+
+    test(`are silent for a restart long after a failed run (${label})`, () => {
+      const service = new Service(1)
+        .count(failed)
+        .waitUnseen(4 * 3_600)
+        .wait(600)
+      expectAlerts(service.restart(label).elect().wait(600), [])
+    })
+
     test(`are silent through a deploy of five replicas that do not resign (${label})`, () => {
       expectAlerts(new Service(5).wait(60).deploy(label, false).wait(600), [])
     })
@@ -235,6 +276,33 @@ describeUnless(missingPromtool, 'the alerts', () => {
     const service = new Service(3).repeat(10, run(done)).repeat(minutes, (one) => run(failed)(one).resign().elect())
     expectAlerts(service, [alert('JobFailing')])
     expectAlerts(run(done)(service).wait(90), [], { ever: false })
+  })
+
+  test('fire for a failed run of a process that only one scrape has seen', () => {
+    expectAlerts(new Service(1).count(failed).wait(15).restart('new instance').elect().wait(180), [alert('JobFailing')])
+  })
+
+  test.each([
+    ['JobFailing', failed, 1],
+    ['CommitUnknown', 'mandate_guarded_writes_total{outcome="commit_unknown"}', 1],
+    ['DeadLetters', 'mandate_feed_dead_letters_total{}', 1],
+    ['LeaderFailing', threw, 4],
+    ['LeaderFlapping', 'mandate_losses_total{reason="fenced"}', 4],
+    ['RenewalsLate', 'mandate_late_renewals_total{}', 3],
+  ])('fire %s for the first scrape of a new process, and not of an old one', (name, counter, times) => {
+    const troubled = (): Service => {
+      const service = new Service(1)
+      for (let left = times; left > 0; left--) service.count(counter)
+      return service
+    }
+    const expected = name === 'DeadLetters' ? '{alertname="MandateDeadLetters"}' : alert(name)
+    expectAlerts(troubled().waitUnseen(45).wait(180), [expected])
+    expectAlerts(
+      troubled()
+        .waitUnseen(4 * 3_600)
+        .wait(1_200),
+      [],
+    )
   })
 
   test('fire at the first failure of a nightly job', () => {

@@ -149,7 +149,10 @@ describeUnless(missingPromtool, 'promtool', () => {
   })
 
   test('finds real series for every query of the dashboard, with the labels of its legend', async () => {
-    const series = Object.keys(await scrape(await busyRegistry())).map((name) => [name, '0+1x20'])
+    const series = Object.keys(await scrape(await busyRegistry())).map((name) => [
+      name.includes('{') ? name : `${name}{}`,
+      '0+1x20',
+    ])
     const queries = dashboard.panels
       .flatMap(({ targets }) => targets)
       .flatMap(({ expr, legendFormat }) => {

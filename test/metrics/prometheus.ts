@@ -1,12 +1,15 @@
-/** A real Prometheus server. It scrapes and evaluates every 15 s, and all its targets belong to one job. */
+/** A real Prometheus server. All its targets belong to one job, which is set up as the production guide says. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { projectPath } from '../support/project-root.js'
 
 export const missingPrometheus: string | undefined =
   spawnSync('prometheus', ['--version']).error && 'install Prometheus, as .ci/install-more does'
+
+const guide = readFileSync(projectPath('docs/guides/production.md'), 'utf8')
 
 export interface Sample {
   readonly labels: Readonly<Record<string, string>>
@@ -25,13 +28,19 @@ export class Prometheus implements AsyncDisposable {
   readonly #server: ChildProcess
   readonly #ended: Promise<unknown>
 
-  /** Each of `rules` is the text of a rule file. */
-  constructor(port: number, rules: readonly string[]) {
+  /** Each of `rules` is the text of a rule file. It scrapes and evaluates once in each `interval`. */
+  constructor(port: number, rules: readonly string[], interval = '15s') {
     this.#address = `127.0.0.1:${port}`
     const config = {
-      global: { scrape_interval: '15s', evaluation_interval: '15s' },
+      global: { scrape_interval: interval, evaluation_interval: interval },
       rule_files: rules.map((text, index) => this.#write(`rules-${index}.yml`, text)),
-      scrape_configs: [{ job_name: 'app', file_sd_configs: [{ files: [this.#writeTargets()] }] }],
+      scrape_configs: [
+        {
+          job_name: 'app',
+          honor_labels: /^ +honor_labels: true$/m.test(guide),
+          file_sd_configs: [{ files: [this.#writeTargets()] }],
+        },
+      ],
     }
     const flags = [
       `--config.file=${this.#write('config.json', JSON.stringify(config))}`,
@@ -68,7 +77,8 @@ export class Prometheus implements AsyncDisposable {
 
   #writeTargets(): string {
     const targets = [...this.#targets].map((port) => `127.0.0.1:${port}`)
-    return this.#write('targets.json', JSON.stringify([{ targets }]))
+    // Many sites label their machines or pods so.
+    return this.#write('targets.json', JSON.stringify([{ targets, labels: { role: 'backend' } }]))
   }
 
   /** Renames, because the server watches its files and must not read half of one. */
