@@ -8,9 +8,14 @@ import { thrownText } from './thrown.js'
 
 interface FailureRun {
   /** When the first failed call began, in monotonic ms. */
+  readonly firstAt: number
+  /** The same, for the last term in which a call failed. */
   readonly since: number
   readonly lastAt: number
+  /** The failures of that term. */
   readonly count: number
+  /** In how many terms a call has failed. */
+  readonly terms: number
   readonly why: string
   /** A single refusal is never a run, even if it took long, as for a missing topic. */
   readonly fewest: number
@@ -24,6 +29,8 @@ const lostTermCodes = ['LEASE_EXPIRED', 'FENCED', 'COMMIT_UNKNOWN'] as const
 const maxSubjects = 1_000
 /** Twice the longest pause between two attempts of the library's own loops. */
 const shortestMemoryMs = 10_000
+/** Any lost term fails its last calls, so two such terms can be chance. */
+const fewestTerms = 3
 
 export class FailingCalls {
   readonly #runtime: Runtime
@@ -35,6 +42,8 @@ export class FailingCalls {
   /** Covers a caller that never names a subject twice. */
   #all: FailureRun | undefined
   #hasForgottenLostTerm = false
+  /** When the newest term began, for the calls of a role. */
+  #termBeganAt = Number.NEGATIVE_INFINITY
 
   /** By default a run needs two failures, because one long call, such as a user's long poll, may break at any time. */
   constructor(runtime: Runtime, leaseMs: number, fewestFailures = 2) {
@@ -48,13 +57,20 @@ export class FailingCalls {
   get problem(): string | undefined {
     const now = this.#runtime.monotonicNow()
     const runs = this.#all === undefined ? this.#runs : [...this.#runs, ['calls', this.#all] as const]
-    for (const [subject, { since, lastAt, count, why, fewest }] of runs) {
-      const isLong = count >= fewest && now - since >= this.#leaseMs && lastAt - since >= this.#leaseMs / 2
-      if (isLong && now - lastAt <= this.#memoryMs) {
+    for (const [subject, { firstAt, since, lastAt, count, terms, why, fewest }] of runs) {
+      if (now - lastAt > this.#memoryMs) continue
+      const isLong = (from: number): boolean => now - from >= this.#leaseMs && lastAt - from >= this.#leaseMs / 2
+      if (since >= this.#termBeganAt && count >= fewest && isLong(since)) {
         return `All ${subject} have failed for ${Math.round(now - since)} ms: ${why}`
       }
+      if (terms >= fewestTerms && isLong(firstAt)) return `All ${subject} have failed in ${terms} terms: ${why}`
     }
     return undefined
+  }
+
+  /** Failures count their time from here on, because no call is made between two terms. */
+  beginTerm(): void {
+    this.#termBeganAt = this.#runtime.monotonicNow()
   }
 
   /** `subject` is a plural, such as `sends to 'orders'`. It is a function, so that calm calls build no text. */
@@ -71,14 +87,19 @@ export class FailingCalls {
     const lastAt = this.#runtime.monotonicNow()
     const why = thrownText(cause)
     const fewest = isCoordinationError(cause, 'REFUSED') ? 2 : this.#fewestFailures
-    const longer = (run?: FailureRun): FailureRun => ({
-      since: run?.since ?? beganAt,
-      count: (run?.count ?? 0) + 1,
-      lastAt,
-      why,
-      fewest,
-      isOfLostTerm: run?.isOfLostTerm ?? lostTermCodes.some((code) => isCoordinationError(cause, code)),
-    })
+    const longer = (run?: FailureRun): FailureRun => {
+      const isSameTerm = run !== undefined && (run.since >= this.#termBeganAt || beganAt < this.#termBeganAt)
+      return {
+        firstAt: run?.firstAt ?? beganAt,
+        since: isSameTerm ? run.since : beganAt,
+        count: isSameTerm ? run.count + 1 : 1,
+        terms: isSameTerm ? run.terms : (run?.terms ?? 0) + 1,
+        lastAt,
+        why,
+        fewest,
+        isOfLostTerm: run?.isOfLostTerm ?? lostTermCodes.some((code) => isCoordinationError(cause, code)),
+      }
+    }
     const run = this.#runs.get(subject)
     this.#runs.delete(subject)
     if (this.#runs.size < maxSubjects) this.#runs.set(subject, longer(run))

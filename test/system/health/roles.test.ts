@@ -1,9 +1,10 @@
 /** Troubles of a leader that its renewals do not show, and the limits of what health remembers. */
+import { once } from 'node:events'
 import { beforeEach, expect, test } from 'vitest'
 import { FailingCalls } from '../../../src/base/failing-calls.js'
-import type { CoordinationClient } from '../../../src/index.js'
+import type { CoordinationClient, Leadership } from '../../../src/index.js'
 import { silentLogger } from '../../support/logger.js'
-import { clock, cluster, newClient, useCluster } from '../../support/memory.js'
+import { clock, cluster, newClient, until, useCluster } from '../../support/memory.js'
 import { startProcess } from '../../support/memory-processes.js'
 
 const ignore = (): void => undefined
@@ -55,6 +56,36 @@ test.each(['send', 'transact'])(
     expect(problem()).toBeUndefined()
   },
 )
+
+test('failing sends count their time within a term, and their terms beyond it', async () => {
+  cluster.createTopic('table', { configs: { 'cleanup.policy': 'compact' } })
+  const seen: (string | undefined)[] = []
+  const look = (): unknown => seen.push(problem()?.replace(/: .*/, ''))
+  const terms: Leadership[] = []
+  const work = (leadership: Leadership): Promise<unknown> => {
+    terms.push(leadership)
+    return once(leadership.signal, 'abort')
+  }
+  void client.lead('copier', work)
+  for (let term = 0; term < 3; term++) {
+    await until(() => terms.length > term, 30_000)
+    const record = { topic: 'table', messages: [{ value: 'without a key' }] }
+    const send = () => clock.settle(terms[term]?.send(record).catch(ignore) ?? Promise.resolve())
+    look()
+    await send()
+    look()
+    await clock.advance(6_000)
+    await send()
+    await clock.advance(5_000)
+    look()
+    await clock.settle(newClient().depose('copier'))
+  }
+  const [ofTerm, ofTerms] = [
+    expect.stringMatching(/'table' have failed for 110\d\d ms$/),
+    "All sends to 'table' have failed in 3 terms",
+  ]
+  expect(seen).toEqual([undefined, undefined, ofTerm, undefined, undefined, ofTerm, undefined, ofTerms, ofTerm])
+})
 
 test('a work that throws at each retry is a problem until it stops throwing', async () => {
   let isBroken = true
