@@ -794,7 +794,7 @@ public final class MandateVectors {
   }
 
   private void check(String input) {
-    List<String> lines = split(input, "\n");
+    List<String> lines = split(input, "\r?\n");
     int last = lines.size() - 1;
     if (lines.get(last).isEmpty()) {
       lines = lines.subList(0, last);

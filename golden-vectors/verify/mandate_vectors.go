@@ -887,7 +887,7 @@ func check(input string, output, report *bytes.Buffer) bool {
 		fmt.Fprintf(report, "%s: %s\n", where, what)
 		sound = false
 	}
-	lines := strings.Split(input, "\n")
+	lines := strings.Split(strings.ReplaceAll(input, "\r\n", "\n"), "\n")
 	if last := len(lines) - 1; lines[last] == "" {
 		lines = lines[:last]
 	} else {

@@ -548,7 +548,7 @@ def tsv(files, names):
 
 def verify(text, recompute=recompute, title="vectors"):
     """(lines recomputed, faults, vectors read, vectors that differ) of the text of a vectors.tsv."""
-    faults, lines = [], text.split("\n")
+    faults, lines = [], text.replace("\r\n", "\n").split("\n")
     if lines[-1] == "":
         lines.pop()
     else:

@@ -905,7 +905,8 @@ fn first_difference(printed: &str, given: &str) -> String {
 /// all was equal.
 fn check(input: &str) -> (Vec<String>, Vec<String>, String) {
     let mut report = Vec::new();
-    let mut lines = split(input, '\n');
+    let input = input.replace("\r\n", "\n");
+    let mut lines = split(&input, '\n');
     if lines.last() == Some(&"") {
         lines.pop();
     } else {

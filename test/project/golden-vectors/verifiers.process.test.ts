@@ -46,6 +46,8 @@ function flippedIn(vector: string, part: string): Buffer {
   return changed(vector, () => `${flipped(line, at + part.length - 1)}\n`)
 }
 
+const withCrLf = (bytes: Buffer): Buffer => Buffer.from(bytes.toString('latin1').replaceAll('\n', '\r\n'), 'latin1')
+
 const checkOf = (vector: string): string => lineOf(vector).split('\t').at(-1) ?? ''
 
 /** What was done to the vectors, the result, and what must be named. */
@@ -220,14 +222,17 @@ describe.each(verifiers)('$language', ({ language, missing, prepare }) => {
       expect(verifier.run(input)).toMatchObject({ stdout: input, status: 0 })
     })
 
-    test('notices CR LF, and bytes that are no text', () => {
+    test('reads CR LF as LF', () => {
+      for (const input of [published, flippedIn('leases/given', '\t4242')])
+        expect(verifier.run(withCrLf(input))).toEqual(verifier.run(input))
+    })
+
+    test('notices bytes that are no text', () => {
       const garbage = Buffer.from(Array.from({ length: 4096 }, (_, at) => (at * 7919 + (at >> 3)) % 256))
-      for (const input of [Buffer.from(published.toString('latin1').replaceAll('\n', '\r\n'), 'latin1'), garbage]) {
-        const { stderr, status } = verifier.run(input)
-        const [, count, differ] = /^(\d+) vectors, (\d+) differ$/.exec(stderr.trimEnd().split('\n').at(-1) ?? '') ?? []
-        expect(differ).toBe(count)
-        expect(status).toBe(1)
-      }
+      const { stderr, status } = verifier.run(garbage)
+      const [, count, differ] = /^(\d+) vectors, (\d+) differ$/.exec(stderr.trimEnd().split('\n').at(-1) ?? '') ?? []
+      expect(differ).toBe(count)
+      expect(status).toBe(1)
     })
 
     test('says which file it cannot read', () => {
@@ -262,6 +267,11 @@ describe.each(verifiers)('$language', ({ language, missing, prepare }) => {
       expect(stderr).not.toBe('')
     })
   })
+})
+
+test.skipIf(fleetVerifier.missing !== undefined && !isCi)("the fleet's verifier reads CR LF as LF", () => {
+  const { stdout, status } = fleetVerifier.prepare().run(withCrLf(Buffer.from(fleetVectors)))
+  expect([stdout.toString(), status]).toEqual([fleetVectors, 0])
 })
 
 describe('Java beside kafka-clients', () => {
