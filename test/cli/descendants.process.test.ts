@@ -2,7 +2,7 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { passes } from '../../src/base/passes.js'
@@ -204,6 +204,18 @@ test.each(['exit 0', 'exit 1', 'exit 137', 'kill -PIPE $$'])(
     expect([pids.map(isAlive), run.stderr.split('\n').length]).toEqual([[true, true, true], 2])
   },
 )
+
+test.runIf(process.platform === 'linux')('a leftover is named by its program, not by its main thread', async () => {
+  // Node.js 24 names its thread so by itself.
+  const worker = join(folder, 'renamed.cjs')
+  const ready = join(folder, freshName('ready'))
+  const steps = `fs.writeFileSync('/proc/self/comm', 'MainThread'); fs.writeFileSync('${ready}', '')`
+  writeFileSync(worker, `const fs = require('node:fs'); ${steps}; setTimeout(() => {}, 200_000)`)
+  const run = start(`${process.execPath} ${worker} & until [ -e ${ready} ]; do sleep 0.05; done`)
+  const [pid] = await vi.waitUntil(() => leftoversOf(run).length > 0 && leftoversOf(run), { timeout: 100_000 })
+  process.kill(Number(pid), 'SIGKILL')
+  expect(run.stderr).toContain(`running: ${basename(process.execPath)} (pid ${pid}).`)
+})
 
 describe('a stop spares', () => {
   test('a daemon with its own session and an earlier orphan, but not a worker under nohup', async () => {

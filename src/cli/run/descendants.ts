@@ -8,7 +8,7 @@ import { machineNow, sleep, systemRuntime } from '../../base/runtime.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
 import { leftovers, type ProcessRow, type ProcessTable, pidOf, trace } from './lineage.js'
-import { processTable } from './process-table.js'
+import { processTable, programName } from './process-table.js'
 import { dueSignals, type Family, type StopTimes, stopTimes, updateFamily } from './stop-rules.js'
 
 /** All that another process needs in order to continue a stop. */
@@ -118,7 +118,7 @@ export class Descendants {
 }
 
 function leftoversWarning(rows: readonly ProcessRow[]): string {
-  const byName = [...groupBy(rows, ({ name }) => name)]
+  const byName = [...groupBy(rows, programName)]
   const list = byName.map(([name, alike]) => `${printable(name)} (pid ${alike.map(({ pid }) => pid).join(', ')})`)
   return `The command has left these processes running: ${list.join(', ')}. They may run beside the next leader's command; unless you want that, end them, and keep workers in the foreground`
 }
