@@ -52,6 +52,8 @@ function codeOf(thrown: unknown): CallError['code'] {
 export function raisedByLibrary(error: unknown): CallError {
   if (!isCoordinationError(error)) return thrownByMethod(error)
   const { name: _name, message: _message, code: _code, ...details } = error.toJSON()
+  // The caller may be of another fleet, which would store the key.
+  if (error.code === 'REFUSED') delete details.key
   return { ...thrownByMethod(error), details }
 }
 

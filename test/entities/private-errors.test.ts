@@ -5,7 +5,7 @@ import { discardAdvice, releaseAdvice } from '../../src/base/waiting-advice.js'
 import { printableCommand } from '../../src/cli/output/printable.js'
 import type { MethodTurn } from '../../src/entities/types.js'
 import { publicFailureOf } from '../../src/fleet/messages/public-failure.js'
-import { clock, cluster, newClient } from '../support/memory.js'
+import { clock, cluster, failure, newClient } from '../support/memory.js'
 import { Account, defineAccount, processOf, script, served, useAccounts } from './accounts.js'
 
 useAccounts()
@@ -55,6 +55,17 @@ test('a hold is reported with both commands, and its reason stays with the state
   for (const text of [...seen.own, seen.finding?.remedy])
     for (const choice of ['keep', 'repeat'])
       expect(text).toContain(`\`mandate fleet retry accounts carol --inner-calls ${choice}\``)
+})
+
+test("the key of a refused record reaches neither an entity's caller nor the topics that all fleets read", async () => {
+  const record = { topic: 'small', messages: [{ key: 'ann@example.com', value: 'x'.repeat(2_000) }] }
+  cluster.createTopic('small', { configs: { 'max.message.bytes': '1000' } })
+  const send = (turn: MethodTurn) => turn.send(record)
+  expect(JSON.stringify(await stuckOn(send))).not.toContain('ann@')
+  const accounts = await served(processOf('b'))
+  const error = await failure(accounts.get('dave').run(script((_, turn) => send(turn))))
+  expect(error).toMatchObject({ code: 'REFUSED', topic: 'small' })
+  expect(JSON.stringify(error)).not.toMatch(/ann@|index/)
 })
 
 test('a held message is named before those that have failed for longer', async () => {

@@ -89,8 +89,55 @@ test('a partition that the topic lacks is named beside their number', async () =
   })
 })
 
+const large = 'private'.repeat(200_000)
+
 test.each([
-  ['Produce', 87, /refused a record for orders-1: .*INVALID_RECORD.*; check that the topic exists/, { partition: 1 }],
+  ['text', 'order-7\n', 'order-7\n'],
+  ['a long text', `a${'😀'.repeat(300)}`, `a${'😀'.repeat(199)}`],
+  ['bytes', Buffer.from([0xff, 0]), '0xff00'],
+  ['nothing', null, undefined],
+])('a refused record is named by its index, and by its key of %s', async (_, given, key) => {
+  const records = [
+    toAudit,
+    { topic: 'orders', messages: [{ value: 'x' }, { key: given, value: large }, { value: 'x' }] },
+  ]
+  const neighbour = leadership.send(to(0, 1, 2))
+  const errors = [
+    await failure(leadership.send(records)),
+    await failure(leadership.transact((one) => Promise.all([one.send(to(0, 1, 2)), one.send(records)]))),
+  ]
+  await neighbour
+  for (const error of errors) {
+    expect(error).toMatchObject({
+      code: 'REFUSED',
+      index: 2,
+      message: expect.stringContaining('(index 2 of its send)'),
+    })
+    expect(Object(error).key).toBe(key)
+    expect(JSON.stringify(error)).not.toContain('private')
+  }
+})
+
+test('calls that share a batch each get the index of their own refused record', async () => {
+  cluster.createTopic('table', { configs: { 'cleanup.policy': 'compact' } })
+  const send = (...keys: (string | null)[]) =>
+    leadership.send({ topic: 'table', messages: keys.map((key) => ({ key, value: 'x' })) }).catch(({ index }) => index)
+  expect(await clock.settle(Promise.all([send('a', 'b', null), send('c', null, null)]))).toEqual([2, 1])
+})
+
+test('health leaves out the key of a refused record', async () => {
+  const write = () => leadership.send({ topic: 'orders', messages: [{ key: 'ann@example.com', value: large }] })
+  expect(await problemAfterRepeating(write)).toContain('(index 0 of its send)')
+  expect(JSON.stringify(client.health())).not.toContain('ann@')
+})
+
+test.each([
+  [
+    'Produce',
+    87,
+    /refused a record for orders-1 \(index 0 of its send\): .*INVALID_RECORD.*; check that the topic exists/,
+    { partition: 1 },
+  ],
   ['AddPartitionsToTxn', 29, /a record for orders-1: .*Write/, { partition: 1, cause: { code: 'UNAUTHORIZED' } }],
   ['TxnOffsetCommit', 12, /group 'g' was to commit for orders-2: [^;]*\(12\)$/, { partition: 2 }],
   ['TxnOffsetCommit', 29, /group 'g' .* orders-2: .*Read/, { partition: 2, cause: { code: 'UNAUTHORIZED' } }],
