@@ -54,6 +54,11 @@ export class NotesLog {
     return this.#tables.get(partitionOf(role))?.view.get(role) ?? noRows
   }
 
+  /** The roles that have or had rows, as far as they were read. */
+  roles(): readonly Role[] {
+    return [...this.#tables.values()].flatMap(({ view }) => [...view.keys()])
+  }
+
   listen(listener: NotesListener): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)

@@ -27,7 +27,12 @@ beforeEach(() => {
     loseOutput = lost
   })
   vi.spyOn(session, 'withSession').mockImplementation((_, { client }, use) =>
-    use({ client: newClient(client), logger: pino({}, { write: () => undefined }), brokers: [] }),
+    use({
+      client: newClient(client),
+      logger: pino({}, { write: () => undefined }),
+      brokers: [],
+      openClient: newClient,
+    }),
   )
   cluster.createTopic('orders', { partitions: 2 })
 })

@@ -5,12 +5,15 @@
  * much for a page that refreshes every two seconds.
  */
 import type { LeadershipStatus } from '../../election/status.js'
+import type { PastRun } from '../../index.js'
 
 /**
  * - `expired`: the lease has expired and nobody took over.
  * - `nobody-leads`: members wait and the role is vacant, for longer than a hand-over takes.
  * - `superseded`: the broker takes another token for the newest than the one in the lease.
  * - `unreadable`: the lease cannot be decoded.
+ * - `job-fails`: a run of the job has failed, and none has succeeded since.
+ * - `job-interrupted`: the job's runs are cut off again and again, as when they crash their process.
  * - `no-standby`: somebody leads and nobody waits.
  * - `authority-unknown`: neither log nor coordinator could tell whether the holder's token is the newest.
  * - `holder-waits`: the holder's name stands in the queue too.
@@ -21,6 +24,8 @@ export type RoleFindingCode =
   | 'nobody-leads'
   | 'superseded'
   | 'unreadable'
+  | 'job-fails'
+  | 'job-interrupted'
   | 'no-standby'
   | 'authority-unknown'
   | 'holder-waits'
@@ -38,6 +43,17 @@ export interface RoleFinding {
 const longestHandOverMs = 30_000
 /** The last epoch is 32767. */
 const lastEpochs = 30_000
+/** A rolling deploy may cut off a run on each of two replicas. */
+const maxCalmInterruptions = 2
+
+/** The problem of a job with these runs, which are newest first. */
+export function jobFindingOf(runs: readonly PastRun[]): RoleFinding | undefined {
+  const lastDone = runs.findIndex(({ outcome }) => outcome === 'done')
+  const since = (lastDone < 0 ? runs : runs.slice(0, lastDone)).map(({ outcome }) => outcome)
+  if (since.includes('failed')) return { code: 'job-fails', severity: 'error' }
+  const interruptions = since.filter((outcome) => outcome === 'interrupted').length
+  return interruptions > maxCalmInterruptions ? { code: 'job-interrupted', severity: 'error' } : undefined
+}
 
 export interface FindingContext {
   /**

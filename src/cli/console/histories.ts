@@ -11,6 +11,7 @@ import { takeFirst } from '../../base/maps.js'
 import { type Runtime, waitAtMost } from '../../base/runtime.js'
 import type { PastTerm } from '../../election/history.js'
 import type { JsonOf } from '../../format/json.js'
+import { isForgetMember } from '../forget-member.js'
 import { inShellWords } from '../output/shell-words.js'
 import type { ConsoleClient } from './observer.js'
 import type { SeenTerm } from './role-registry.js'
@@ -18,14 +19,15 @@ import { isLate } from './silence.js'
 
 /** A term in the JSON of the console: instants are ms since 1970, as text. */
 export type TermJson = Omit<JsonOf<PastTerm>, 'toJSON' | 'ending' | 'confirmedAt'> & {
-  readonly ending: SeenTerm['ending']
+  /** `forgotten`: its holder fell silent, and `mandate forget` removed its lease. */
+  readonly ending: SeenTerm['ending'] | 'forgotten'
   /** The time of the last renewal, if the holder fell silent before the term ended. */
   readonly silentSince?: string
 }
 
 export interface History {
   readonly terms: readonly PastTerm[]
-  /** Why `terms` is empty although the log was not read. */
+  /** Why the log was not read. `terms` are then those of the last reading, if there was one. */
   readonly problem?: string
 }
 
@@ -53,6 +55,8 @@ export type HistoryOf = (role: string, changedAt: number | undefined) => Promise
 
 export function cachedHistories(client: ConsoleClient, runtime: Runtime, signal: AbortSignal): HistoryOf {
   const cache = new Map<string, CachedHistory>()
+  /** The terms of each role's last complete reading. */
+  const lastTerms = new Map<string, readonly PastTerm[]>()
   let readings = 0
 
   async function historyOf(role: string, changedAt: number | undefined): Promise<History> {
@@ -87,7 +91,11 @@ export function cachedHistories(client: ConsoleClient, runtime: Runtime, signal:
   async function readOne(role: string): Promise<History> {
     readings += 1
     try {
-      return { terms: await client.history(role, { signal, timeoutMs: longestReadMs }) }
+      const terms = await client.history(role, { signal, timeoutMs: longestReadMs })
+      lastTerms.delete(role)
+      lastTerms.set(role, terms)
+      if (lastTerms.size > maxKept) takeFirst(lastTerms)
+      return { terms }
     } catch (error) {
       return { terms: [], problem: inShellWords(thrownMessage(error)) }
     } finally {
@@ -95,14 +103,17 @@ export function cachedHistories(client: ConsoleClient, runtime: Runtime, signal:
     }
   }
 
-  return historyOf
+  return async (role, changedAt) => {
+    const history = await historyOf(role, changedAt)
+    return history.problem === undefined ? history : { ...history, terms: lastTerms.get(role) ?? [] }
+  }
 }
 
 /**
  * The terms from the log (`read`) and those that the console saw (`seen`) as one list, newest first.
  *
  * If both have a term, the fields from the log count. Only its ending may come from the console, because the log
- * does not record expiry.
+ * does not record expiry. The term of `mandate forget` is left out, because nobody led in it.
  */
 export function timelineOf(read: readonly PastTerm[], seen: readonly SeenTerm[]): readonly TermJson[] {
   // The token identifies a term. The number of the term may differ between log and console where it is not exact.
@@ -129,7 +140,12 @@ export function timelineOf(read: readonly PastTerm[], seen: readonly SeenTerm[])
     const silence = ending === 'expired' || fellSilent(one, leaseMs) ? { silentSince } : {}
     terms.set(fields.token, { ...begun, ending, ...(endedAt === undefined ? {} : { endedAt }), ...silence })
   }
-  return [...terms.values()].sort((a, b) => (BigInt(a.term) < BigInt(b.term) ? 1 : -1))
+  const newestFirst = [...terms.values()].sort((a, b) => (BigInt(a.term) < BigInt(b.term) ? 1 : -1))
+  return newestFirst.flatMap((term, index): readonly TermJson[] => {
+    if (isForgetMember(term.holder)) return []
+    const wasRemoved = ['succeeded', 'expired'].includes(term.ending) && isForgetMember(newestFirst[index - 1]?.holder)
+    return [wasRemoved ? { ...term, ending: 'forgotten' } : term]
+  })
 }
 
 /**

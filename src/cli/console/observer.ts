@@ -17,14 +17,17 @@ import type { RoleRegistry } from './role-registry.js'
 
 export type ConsoleClient = Pick<CoordinationClient, 'watch' | 'roles' | 'describe' | 'history' | 'health'>
 
-/** Whether the cluster responds; `starting` until the first response, and again after a time without viewers. */
+/**
+ * Whether the cluster responds; `starting` until the first response, and again after a time without viewers. With
+ * `no-topic` it responds, but lacks the coordination topic.
+ */
 export interface ClusterView {
-  readonly state: 'starting' | 'reachable' | 'away'
+  readonly state: 'starting' | 'reachable' | 'away' | 'no-topic'
   /**
    * When the cluster last responded to a list, in ms since 1970. Before the first response, when the console started.
    */
   readonly heardAt: number
-  /** Why it is away. */
+  /** Why it is away, or which topic it lacks. */
   readonly problem?: string
 }
 
@@ -33,6 +36,10 @@ const longestListMs = 10_000
 /** A healthy cluster returns a list of a thousand roles in much less time. */
 const silenceMs = 4_000
 const watchAgainMs = 5_000
+
+function isMissingTopic(error: unknown): error is { readonly topic: string } {
+  return isCoordinationError(error, 'TOPIC') && error.setting === 'existence'
+}
 
 export class ConsoleObserver {
   readonly #client: ConsoleClient
@@ -105,8 +112,9 @@ export class ConsoleObserver {
         return
       } catch (error) {
         if (this.#signal.aborted || isCoordinationError(error, 'CLOSED')) return
-        this.#watchProblem = thrownMessage(error)
-        this.#setAway(this.#watchProblem)
+        // A new topic may stay empty, and then only a list shows that it is there.
+        this.#watchProblem = isMissingTopic(error) ? undefined : thrownMessage(error)
+        this.#failed(error)
         await this.#pause(watchAgainMs)
       }
     }
@@ -134,9 +142,18 @@ export class ConsoleObserver {
       silence.cancel()
       await this.#fleets.refresh(this.#registry.statuses(), { signal: this.#signal, timeoutMs: silenceMs })
     } catch (error) {
-      if (!this.#signal.aborted) this.#setAway(thrownMessage(error))
+      if (!this.#signal.aborted) this.#failed(error)
     } finally {
       silence.cancel()
+    }
+  }
+
+  #failed(error: unknown): void {
+    if (!isMissingTopic(error)) this.#setAway(thrownMessage(error))
+    else {
+      this.#registry.outdateExpired()
+      const problem = `there is no topic '${error.topic}'`
+      this.#setCluster({ state: 'no-topic', heardAt: this.#cluster.heardAt, problem })
     }
   }
 

@@ -23,6 +23,7 @@ const names: Readonly<Record<string, string>> = {
   'members.js': javascript,
   'model.js': javascript,
   'overview.js': javascript,
+  'patch.js': javascript,
   'role-page.js': javascript,
   'runs.js': javascript,
   'stuck-queues.js': javascript,

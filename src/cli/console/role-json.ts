@@ -13,9 +13,11 @@ export function roleJson(role: string, view: RoleView | undefined, fleets: Fleet
   if (view === undefined) return { role, isGone: true }
   const { status, putAt, changedAt, isOutdated } = view
   const isExpired = isLongExpired(status)
-  const findings = isExpired
+  const ofStatus = isExpired
     ? findingsOf({ ...status, state: 'expired' }, { wasAsked: false, unchangedMs: 0 })
     : view.findings
+  const errors = ofStatus.filter(({ severity }) => severity === 'error').length
+  const findings = view.jobFinding === undefined ? ofStatus : ofStatus.toSpliced(errors, 0, view.jobFinding)
   const { lease, leader: _, ...fields } = status.toJSON()
   const { expiresInMs, ...times } = lease ?? {}
   const left =

@@ -2,13 +2,15 @@
  * Keeps what the console knows of each role: the newest status with its findings, the time of its last change, and the
  * terms that were seen.
  *
- * The observer fills it. It keeps 100 terms a role, and forgets a role an hour after it is gone from the topic.
+ * The observer fills it. It keeps 100 terms a role. A role that is gone from the topic stays for an hour, because its
+ * service may come back, and for as long as its job fails. One that `forget` has removed goes with the next list.
  */
 import type { Runtime } from '../../base/runtime.js'
 import type { TermEnding } from '../../election/history.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import type { MemberId } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
+import { isForgetMember } from '../forget-member.js'
 import { findingsOf, type RoleFinding } from './findings.js'
 import { isLate, isLongExpired } from './silence.js'
 
@@ -19,6 +21,8 @@ export interface RoleView {
   /** When the console last saw holder, state or term change, in ms since 1970; undefined if it saw no change. */
   readonly changedAt: number | undefined
   readonly findings: readonly RoleFinding[]
+  /** The problem that the role's runs show. */
+  readonly jobFinding?: RoleFinding | undefined
   /** The cluster has not responded since the lease in `status` expired, so nobody can say who holds the role. */
   readonly isOutdated: boolean
   /** The starts of the recent terms by token, and the newest token that was read. Undefined until they are counted. */
@@ -49,20 +53,31 @@ interface RegisteredRole {
   /** Monotonic ms at which holder, state or term last changed, or at which the role was first seen. */
   unchangedSince: number
   terms: readonly SeenTerm[]
+  /** Whether it is taken as removed by `forget`, once a list lacks it. */
+  isRetired: boolean
 }
 
 const maxTerms = 100
 const forgottenAfterMs = 3_600_000
+/** `forget` wins the role and resigns within this time. */
+const longestForgetMs = 5_000
 
 export class RoleRegistry {
   readonly #runtime: Runtime
   readonly #changed: (role: string) => void
   readonly #entries = new Map<string, RegisteredRole>()
+  /** How many roles were dropped so far. */
+  #dropped = 0
 
   /** `changed` is called with each role whose view has changed or is gone. */
   constructor(runtime: Runtime, changed: (role: string) => void) {
     this.#runtime = runtime
     this.#changed = changed
+  }
+
+  /** Changes whenever a role is dropped, so it dates what was read of a role that the registry lacks. */
+  get dropped(): number {
+    return this.#dropped
   }
 
   /** Takes a status from the watch, which is newer than any status from a list. */
@@ -81,11 +96,13 @@ export class RoleRegistry {
       if (known === undefined || known.watchedAt < askedAt) this.#put(status, true, known?.watchedAt ?? 0)
     }
     const now = this.#runtime.monotonicNow()
-    for (const [role, { watchedAt, unchangedSince, view }] of this.#entries) {
+    for (const [role, { watchedAt, unchangedSince, view, isRetired }] of this.#entries) {
       const isGone = !listed.has(role) && watchedAt < askedAt && view.status.state === 'vacant'
       // A list leaves out a role that was given up, and so confirms that it is vacant.
       if (isGone && view.isOutdated) this.#put(view.status, true, watchedAt)
-      if (!isGone || now - unchangedSince < forgottenAfterMs) continue
+      if (!isGone || view.jobFinding !== undefined) continue
+      if (!isRetired && now - unchangedSince < forgottenAfterMs) continue
+      this.#dropped += 1
       this.#entries.delete(role)
       this.#changed(role)
     }
@@ -97,6 +114,20 @@ export class RoleRegistry {
     const before = entry.view.recent?.starts.size
     entry.view = { ...entry.view, recent }
     if (before !== recent.starts.size) this.#changed(role)
+  }
+
+  putJobFinding(role: string, jobFinding: RoleFinding | undefined): void {
+    const entry = this.#entries.get(role)
+    if (entry === undefined || entry.view.jobFinding?.code === jobFinding?.code) return
+    entry.view = { ...entry.view, jobFinding }
+    this.#changed(role)
+  }
+
+  /** Only `forget` removes all runs of a role. */
+  runsRemoved(role: string): void {
+    this.putJobFinding(role, undefined)
+    const entry = this.#entries.get(role)
+    if (entry !== undefined) entry.isRetired = true
   }
 
   /** Call it while the cluster is silent. A role whose lease has run out becomes outdated: it may have a new holder. */
@@ -142,9 +173,24 @@ export class RoleRegistry {
       isOutdated: false,
     }
     const terms = hasChanged || known === undefined ? termsAfter(known?.terms, status) : known.terms
-    this.#entries.set(role, { view, watchedAt, unchangedSince, terms })
+    const hasLed = known !== undefined && leads(known.view.status) && now - known.unchangedSince > longestForgetMs
+    const isRetired = hasRetired(view) || (known?.isRetired === true && !hasLed)
+    this.#entries.set(role, { view, watchedAt, unchangedSince, terms, isRetired })
     if (known === undefined || shown(known.view) !== shown(view)) this.#changed(role)
   }
+}
+
+function leads(status: LeadershipStatus): boolean {
+  return status.state === 'held' || (status.state === 'unproven' && !isLongExpired(status))
+}
+
+/**
+ * The watch may skip the term of `mandate forget`, and `client.forget` has the id of an ordinary member. So a dead role
+ * counts too: if it vanishes before anybody has led it for a while, it was removed.
+ */
+function hasRetired({ status, findings }: RoleView): boolean {
+  const isDead = isLongExpired(status) || findings.some(({ code }) => code === 'expired' || code === 'nobody-leads')
+  return isDead || isForgetMember(status.holder)
 }
 
 function isSameTerm(a: LeadershipStatus, b: LeadershipStatus): boolean {

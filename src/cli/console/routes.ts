@@ -8,6 +8,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { isCoordinationError } from '../../base/errors.js'
 import { methodIn } from '../../format/fleet/method-body.js'
+import { isForgetMember } from '../forget-member.js'
 import { versioned } from '../output/results.js'
 import { inShellWords } from '../output/shell-words.js'
 import type { ReadableRuns } from '../readable-runs.js'
@@ -15,6 +16,7 @@ import type { EventStreams } from './event-streams.js'
 import type { FleetRegistry, ObservedFleet } from './fleet-registry.js'
 import { type HistoryOf, timelineOf } from './histories.js'
 import { hostName, mayCall } from './host-check.js'
+import type { JobRuns } from './job-runs.js'
 import type { ConsoleClient, ConsoleObserver } from './observer.js'
 import type { PageFile } from './page-files.js'
 import type { RecentTerms } from './recent-terms.js'
@@ -29,9 +31,13 @@ export interface RouteServices {
   readonly roleJson: (role: string) => object
   readonly observer: ConsoleObserver
   readonly streams: EventStreams
+  /** A page is open until the returned function is called. */
+  readonly pageOpened: () => () => void
   readonly historyOf: HistoryOf
   readonly recent: RecentTerms
-  readonly countTerms: () => Promise<unknown>
+  readonly jobs: JobRuns
+  /** Counts the terms and reads the runs of all roles, but does not wait long for that. */
+  readonly readDetails: () => Promise<unknown>
   readonly runsOf: (role: string) => Promise<ReadableRuns>
   readonly files: ReadonlyMap<string, PageFile>
   /** Ms since 1970. */
@@ -153,7 +159,7 @@ export function requestHandler(
 
   async function respondWithRoles(response: ServerResponse): Promise<void> {
     await observer.refreshed()
-    if (observer.cluster.state === 'reachable') await services.countTerms()
+    if (observer.cluster.state === 'reachable') await services.readDetails()
     const roles = [...registry.roles()].sort().map(roleJson)
     send(response, 200, json, textOf(fleets.withUnserved({ startedAt, cluster: observer.cluster, roles })))
   }
@@ -162,13 +168,15 @@ export function requestHandler(
     if (registry.view(role) === undefined) await observer.refreshed()
     // Neither a list nor a new watch has a role that all its members have left.
     const isUnlisted = registry.view(role) === undefined && observer.cluster.state === 'reachable'
-    if (isUnlisted && (await historyOf(role, undefined)).terms.length > 0) {
+    const found = isUnlisted ? await historyOf(role, registry.dropped) : undefined
+    const last = found?.problem === undefined ? found?.terms.at(-1) : undefined
+    if (last !== undefined && !isForgetMember(last.holder)) {
       const status = await client.describe(role)
       if (registry.view(role) === undefined) registry.putWatched(status)
     }
     if (registry.view(role) === undefined)
       return refuse(response, 404, `the console knows no role ${JSON.stringify(role)}; see /api/roles for the names`)
-    const [read] = await Promise.all([historyOf(role, registry.view(role)?.changedAt), observer.refreshed()])
+    const [read] = await Promise.all([found ?? historyOf(role, registry.view(role)?.changedAt), observer.refreshed()])
     services.recent.take(role, read)
     const history = { startedAt, ...read, terms: timelineOf(read.terms, registry.terms(role)) }
     send(response, 200, json, textOf({ ...roleJson(role), cluster: observer.cluster, history }))
@@ -176,7 +184,11 @@ export function requestHandler(
 
   async function respondWithRuns(response: ServerResponse, role: string | null): Promise<void> {
     if (role === null) return refuse(response, 400, 'name the role, as in /api/runs?role=nightly-report')
-    send(response, 200, json, textOf({ role, ...(await services.runsOf(role)) }))
+    const { state, problem: outage } = observer.cluster
+    // A reading would hold the response up until its timeout.
+    if (state === 'away') void observer.refreshed()
+    const { runs, problem } = state === 'away' ? { runs: [], problem: outage } : await services.runsOf(role)
+    send(response, 200, json, textOf({ role, runs: problem === undefined ? runs : services.jobs.known(role), problem }))
   }
 
   function streamEvents(request: IncomingMessage, response: ServerResponse): void {
@@ -184,7 +196,7 @@ export function requestHandler(
     else if (request.method === 'HEAD') send(response, 200, eventStream, '')
     else {
       response.writeHead(200, { 'content-type': eventStream })
-      streams.open(response, observer.pageOpened())
+      streams.open(response, services.pageOpened())
     }
   }
 

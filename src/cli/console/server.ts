@@ -10,37 +10,29 @@ import { addressOf } from '../../base/broker-list.js'
 import { coordinationError, thrownMessage } from '../../base/errors.js'
 import { linkedSignal, whenAborted } from '../../base/linked-signal.js'
 import { type Runtime, systemRuntime, waitAtMost } from '../../base/runtime.js'
-import type { ReadableRuns } from '../readable-runs.js'
 import { EventStreams } from './event-streams.js'
-import { type DurableFleets, type FleetOf, FleetRegistry } from './fleet-registry.js'
+import { FleetRegistry } from './fleet-registry.js'
 import { cachedHistories } from './histories.js'
 import { hostName } from './host-check.js'
-import { type ConsoleClient, ConsoleObserver } from './observer.js'
+import { jobRuns } from './job-runs.js'
+import { ConsoleObserver } from './observer.js'
 import { pageFiles } from './page-files.js'
 import { recentTerms } from './recent-terms.js'
 import { roleJson } from './role-json.js'
 import { RoleRegistry } from './role-registry.js'
-import { requestHandler } from './routes.js'
-import { type TermLog, termsByRole } from './term-log.js'
+import { type RouteServices, requestHandler } from './routes.js'
+import type { ConsoleSource } from './source.js'
+import { termsByRole } from './term-log.js'
 
-export interface ConsoleOptions {
-  readonly client: ConsoleClient
+export interface ConsoleOptions extends ConsoleSource {
   /** Shown on each page, so it must hold no credential. */
   readonly clusterName?: string
-  /** Default: there are no fleets. */
-  readonly fleetOf?: FleetOf
-  /** Default: a fleet is found only by its members. */
-  readonly durableFleets?: DurableFleets
   /** Name or address to listen on, such as `127.0.0.1`. */
   readonly host: string
   /** 0 takes a free port. */
   readonly port: number
   /** Names beside `host` under which browsers call the console, such as that of a proxy in front of it. */
   readonly allowedHosts?: readonly string[]
-  /** Default: no role has runs. */
-  readonly runsOf?: (role: string) => Promise<ReadableRuns>
-  /** Default: each role is read alone. */
-  readonly termLog?: TermLog
   /** Ends the console. */
   readonly signal: AbortSignal
   /** Default the clock and timers of the system. */
@@ -51,6 +43,8 @@ export interface RunningConsole {
   readonly url: string
   /** Resolves when the console has ended, by its signal or because the client was closed. */
   readonly closed: Promise<void>
+  /** Drops all that is known, and reads from `source` instead. Open pages stay open, and the old client may close. */
+  switchTo(source: ConsoleSource): void
 }
 
 /**
@@ -59,48 +53,35 @@ export interface RunningConsole {
  * @throws `CONFIG` if it cannot listen on that host and port; the reason of the signal.
  */
 export async function startConsole(options: ConsoleOptions): Promise<RunningConsole> {
-  const { client, fleetOf, durableFleets, host, port, allowedHosts = [], runtime = systemRuntime } = options
+  const { host, port, allowedHosts = [], runtime = systemRuntime } = options
   options.signal.throwIfAborted()
   const own = new AbortController()
   const { signal, unlink } = linkedSignal([options.signal, own.signal])
-  const registry = new RoleRegistry(runtime, (role) => streams.changed(role))
-  const fleets = new FleetRegistry(fleetOf, (role) => streams.changed(role), {
-    durableFleets,
-    runtime,
-    unservedChanged: () => streams.clusterChanged(),
-  })
-  const observer = new ConsoleObserver(client, registry, fleets, {
-    runtime,
-    signal,
-    clusterChanged: () => streams.clusterChanged(),
-  })
-  const jsonOf = (role: string): object => roleJson(role, registry.view(role), fleets, runtime.monotonicNow())
   const streams = new EventStreams(
     {
-      roles: () => registry.roles(),
-      role: jsonOf,
-      cluster: () => fleets.withUnserved({ ...observer.cluster, name: options.clusterName }),
+      roles: () => current.registry.roles(),
+      role: (role) => current.roleJson(role),
+      cluster: () => current.fleets.withUnserved({ ...current.observer.cluster, name: options.clusterName }),
     },
     runtime,
   )
-  const recent = recentTerms(registry, options.termLog ?? termsByRole(client), runtime, signal)
-  const countTerms = () => recent.refresh(registry.statuses().filter((status) => !fleets.placeOf(status)))
-  const respond = requestHandler({
-    client,
+  /** The open pages, each with the function that tells the current observer of its end. */
+  const pages = new Set<{ closed: () => void }>()
+  const shared: SharedServices = {
     allowedHosts: [host, ...allowedHosts].flatMap((name) => hostName(name) ?? []),
-    registry,
-    fleets,
-    roleJson: jsonOf,
-    observer,
     streams,
-    historyOf: cachedHistories(client, runtime, signal),
-    recent,
-    countTerms: () => waitAtMost(runtime, longestCountMs, countTerms()),
-    runsOf: options.runsOf ?? (async () => ({ runs: [] })),
     files: pageFiles(),
-    startedAt: runtime.wallNow(),
-  })
-  const server = createServer((request, response) => void catchAs500(respond(request, response), response))
+    pageOpened() {
+      const page = { closed: current.observer.pageOpened() }
+      pages.add(page)
+      return () => {
+        pages.delete(page)
+        page.closed()
+      }
+    },
+  }
+  let current = observationOf(options, shared, runtime)
+  const server = createServer((request, response) => void catchAs500(current.respond(request, response), response))
   server.maxConnections = maxConnections
   const listening = await listen(server, host, port).catch((error: unknown) => {
     unlink()
@@ -109,6 +90,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
 
   const end = async (): Promise<void> => {
     own.abort(new Error('the console has ended'))
+    current.stop()
     unlink()
     streams.close()
     await new Promise<void>((resolve) => {
@@ -123,11 +105,77 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
     if (signal.aborted) resolve()
     else whenAborted(signal, resolve)
   })
-  const closed = Promise.race([observer.run(() => void countTerms()), ended]).then(end)
-  return { url: `http://${addressOf({ host, port: listening })}/`, closed }
+  const run = (observation: Observation): void => {
+    // The observation of a client that was closed ends by itself.
+    void observation.run().then(() => observation === current && own.abort(new Error('the client is closed')))
+  }
+  run(current)
+
+  function switchTo(source: ConsoleSource): void {
+    if (signal.aborted) return
+    const old = current
+    current = observationOf(source, shared, runtime)
+    old.stop()
+    for (const role of old.registry.roles()) streams.changed(role)
+    streams.clusterChanged()
+    for (const page of pages) page.closed = current.observer.pageOpened()
+    run(current)
+  }
+
+  return { url: `http://${addressOf({ host, port: listening })}/`, closed: ended.then(end), switchTo }
 }
 
-const longestCountMs = 1_000
+type SharedServices = Pick<RouteServices, 'allowedHosts' | 'streams' | 'files' | 'pageOpened'>
+
+/** All that the console knows through one client. */
+interface Observation extends Pick<RouteServices, 'registry' | 'fleets' | 'observer' | 'roleJson'> {
+  respond(request: IncomingMessage, response: ServerResponse): Promise<void>
+  /** Observes until `stop` is called or the client is closed. */
+  run(): Promise<void>
+  stop(): void
+}
+
+function observationOf(source: ConsoleSource, shared: SharedServices, runtime: Runtime): Observation {
+  const { client, fleetOf, durableFleets } = source
+  const { streams } = shared
+  const stopped = new AbortController()
+  const { signal } = stopped
+  const registry = new RoleRegistry(runtime, (role) => streams.changed(role))
+  const fleets = new FleetRegistry(fleetOf, (role) => streams.changed(role), {
+    durableFleets,
+    runtime,
+    unservedChanged: () => streams.clusterChanged(),
+  })
+  const observer = new ConsoleObserver(client, registry, fleets, {
+    runtime,
+    signal,
+    clusterChanged: () => streams.clusterChanged(),
+  })
+  const recent = recentTerms(registry, source.termLog ?? termsByRole(client), runtime, signal)
+  const jobs = jobRuns(source, registry, runtime, signal)
+  const readDetails = () =>
+    Promise.all([recent.refresh(registry.statuses().filter((status) => !fleets.placeOf(status))), jobs.refresh()])
+  const jsonOf = (role: string): object => roleJson(role, registry.view(role), fleets, runtime.monotonicNow())
+  const parts = { registry, fleets, observer, roleJson: jsonOf }
+  return {
+    ...parts,
+    respond: requestHandler({
+      ...shared,
+      ...parts,
+      client,
+      historyOf: cachedHistories(client, runtime, signal),
+      recent,
+      jobs,
+      readDetails: () => waitAtMost(runtime, longestDetailsMs, readDetails()),
+      runsOf: source.runsOf ?? (async () => ({ runs: [] })),
+      startedAt: runtime.wallNow(),
+    }),
+    run: () => observer.run(() => void readDetails()),
+    stop: () => stopped.abort(new Error('the console has stopped reading from this client')),
+  }
+}
+
+const longestDetailsMs = 1_000
 const closeGraceMs = 500
 /** Four for each of the 50 pages that may be open. Node closes further connections at once. */
 const maxConnections = 200

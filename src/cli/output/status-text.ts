@@ -1,10 +1,12 @@
 /**
  * Writes statuses of roles for people: as a row of a table, a block, or a line for a change.
  */
+
 import { isoTime } from '../../base/iso-time.js'
 import { dateOf } from '../../base/runtime.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import type { PastTerm, StatusWithNote } from '../../index.js'
+import { isForgetMember } from '../forget-member.js'
 import { printable } from './printable.js'
 import { tableText } from './results.js'
 
@@ -46,12 +48,14 @@ export function termsTable(terms: readonly PastTerm[]): string {
   if (terms.length === 0) return `The coordination topic has no term of this role. ${checkTheName}`
   return tableText({
     columns: ['TERM', 'HOLDER', 'BEGAN', 'LASTED', 'ENDING'],
-    rows: terms.map((term) => [
+    rows: terms.map((term, index) => [
       termText(term),
       term.holder,
       beganText(term) + (term.beganExact ? '' : ' or earlier'),
       term.endedAt === undefined ? nothing : `${(Number(term.endedAt - term.beganAt) / 1_000).toFixed(1)} s`,
-      endingWords[term.ending],
+      term.ending === 'succeeded' && isForgetMember(terms[index + 1]?.holder)
+        ? 'fell silent, then removed by forget'
+        : endingWords[term.ending],
     ]),
   })
 }

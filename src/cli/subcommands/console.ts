@@ -1,14 +1,12 @@
 /** `mandate console`: serves a page of who leads until a signal ends it. */
+import { systemRuntime } from '../../base/runtime.js'
 import { internalsOf } from '../../client/internals.js'
-import { Fleet } from '../../fleet/index.js'
-import { durableFleets } from '../../fleet/observe/durable-fleets.js'
 import { hostName } from '../console/host-check.js'
 import { startConsole } from '../console/server.js'
-import { termsByPartition } from '../console/term-log.js'
+import { sourceOf, untilSpent } from '../console/source.js'
 import { type ExitStatus, usageError } from '../exit-codes.js'
 import { printMessage } from '../output/print-message.js'
 import { writeOutput } from '../output/standard-output.js'
-import { readableRuns } from '../readable-runs.js'
 import { EndedBySignal, Signals } from '../run/signals.js'
 import { type ClusterFlags, withSession } from '../session.js'
 
@@ -18,24 +16,16 @@ export interface ConsoleFlags extends ClusterFlags {
   readonly allowHost?: string
 }
 
-const longestRunsMs = 10_000
-
 /** Dies of the signal that ends it. */
 export async function openConsole({ host, port, allowHost, ...flags }: ConsoleFlags): Promise<ExitStatus> {
   const allowedHosts = namesIn(allowHost ?? '')
   const { endRequested } = Signals.take()
-  const options = { client: { createTopic: false }, signal: endRequested }
+  const options = { client: { createTopic: false }, waitsForTopic: true, signal: endRequested }
   try {
-    return await withSession(flags, options, async ({ client, brokers }) => {
-      const fleetOf = (name: string): Fleet => new Fleet({ client, name })
-      const runsOf = (role: string) => readableRuns(client, role, longestRunsMs)
-      const { url, closed } = await startConsole({
-        client,
+    return await withSession(flags, options, async ({ client: first, brokers, openClient }) => {
+      const { url, closed, switchTo } = await startConsole({
+        ...sourceOf(first),
         clusterName: `${brokers.join(', ')}${flags.topic === undefined ? '' : ` · ${flags.topic}`}`,
-        fleetOf,
-        durableFleets: (options) => durableFleets(internalsOf(client), options),
-        runsOf,
-        termLog: termsByPartition(internalsOf(client)),
         host,
         port,
         allowedHosts,
@@ -43,8 +33,20 @@ export async function openConsole({ host, port, allowHost, ...flags }: ConsoleFl
       })
       writeOutput(`${url}\n`)
       printMessage('The console is open; Ctrl-C ends it.')
-      await closed
-      throw endRequested.aborted ? endRequested.reason : new Error('the console ended without a signal')
+      let client = first
+      try {
+        for (;;) {
+          await untilSpent(internalsOf(client), systemRuntime, endRequested)
+          printMessage('The cluster or a topic of its roles was replaced. The console starts over with a new client.')
+          const spent = client
+          client = openClient()
+          switchTo(sourceOf(client))
+          await spent.close({ timeoutMs: 0 })
+        }
+      } finally {
+        if (endRequested.aborted) await closed
+        await client.close()
+      }
     })
   } catch (error) {
     if (error instanceof EndedBySignal) return error.signal

@@ -8,6 +8,7 @@ import { Fleet } from '../../fleet/index.js'
 import { durableFleets } from '../../fleet/observe/durable-fleets.js'
 import type { CoordinationClient } from '../../index.js'
 import { CommandError, exitCodes, usageError } from '../exit-codes.js'
+import { newForgetMember } from '../forget-member.js'
 import { printMessage } from '../output/print-message.js'
 import { whenFree } from '../run/role-wait.js'
 import { type ClusterFlags, withSession } from '../session.js'
@@ -16,11 +17,12 @@ import { unprobedStatus } from '../unprobed-status.js'
 const entityHint = 'This command does not erase entities; for that, use mandate fleet forget FLEET ENTITY'
 
 /**
- * Ends with 4 if a member holds the role and the notes topic exists. Ends with 2 if there was no note or run, and the
- * name reads as `FLEET/ENTITY`.
+ * Ends with 4 if a member holds the role and the notes topic exists. Ends with 2 if there was no note, run or
+ * member, and the name reads as `FLEET/ENTITY`.
  */
 export async function forget(role: string, flags: ClusterFlags): Promise<number> {
-  return await withSession(flags, { client: { createTopic: false }, roles: [role] }, async ({ client }) => {
+  const options = { client: { createTopic: false, memberId: newForgetMember() }, roles: [role] }
+  return await withSession(flags, options, async ({ client }) => {
     const wait = {
       role,
       waitMs: 0,
@@ -49,7 +51,7 @@ export async function forget(role: string, flags: ClusterFlags): Promise<number>
     if (hasCleared) printMessage(`Removed the lease and the queue of ${name}, left by ${namesOf(idsOf(before))}`)
     if (outcome === 'removed') printMessage(`Removed the note (checkpoint) and run history of ${name}`)
     else {
-      await refuseEntity(client, role)
+      if (!hadMembers) await refuseEntity(client, role)
       const reason = outcome === 'nothing' ? 'There was nothing to remove:' : 'There is no notes topic, so'
       const hint = stays ? '' : `. ${entityHint}`
       if (!hasCleared) printMessage(`${reason} ${name} has no note (checkpoint) or run history${hint}`)

@@ -31,7 +31,8 @@ export interface View {
   readonly isPhone?: boolean
 }
 
-const responseMs = 30_000
+/** Longer than the wait of `until`, whose error shows the page. */
+const responseMs = 70_000
 
 export class Chromium {
   readonly #child: ChildProcess

@@ -1,6 +1,7 @@
 /** The findings of the console for each kind of problem, and none for healthy roles. */
 import { describe, expect, test } from 'vitest'
-import { findingsOf } from '../../../src/cli/console/findings.js'
+import { findingsOf, jobFindingOf } from '../../../src/cli/console/findings.js'
+import type { PastRun } from '../../../src/index.js'
 import type { RoleFields } from './fake-client.js'
 import { statusOf } from './fake-client.js'
 
@@ -31,4 +32,15 @@ describe('the findings of a role', () => {
   ])('%s', (_, fields, context, wanted) => {
     expect(codes(fields, context)).toEqual(wanted)
   })
+})
+
+test.each<readonly [readonly PastRun['outcome'][], string | undefined]>([
+  [[], undefined],
+  [['failed'], 'job-fails'],
+  [['running', 'skipped', 'interrupted', 'failed', 'done'], 'job-fails'],
+  [['running', 'done', 'failed'], undefined],
+  [['running', 'interrupted', 'interrupted', 'done', 'interrupted'], undefined],
+  [['running', 'interrupted', 'interrupted', 'interrupted'], 'job-interrupted'],
+])('a job with the runs %j, newest first, has the finding %s', (outcomes, code) => {
+  expect(jobFindingOf(outcomes.map((outcome) => ({ dueAt: 0, attempt: 1, outcome })))?.code).toBe(code)
 })

@@ -294,6 +294,81 @@ describeWithChromium('the page', () => {
     expect(shown.match(/no end recorded/g)).toHaveLength(1)
   })
 
+  test('tells why a run was late apart from how it ended', async () => {
+    const runs = [
+      { dueAt: 3_000, attempt: 2, outcome: 'failed', reason: 'no-leader' },
+      { dueAt: 2_000, attempt: 1, outcome: 'done', reason: 'overlap' },
+      { dueAt: 1_000, attempt: 1, outcome: 'skipped', reason: 'late' },
+    ]
+    const { url } = await start(variety(), undefined, { runsOf: async () => ({ runs }) })
+    const page = await open(`${url}?role=prod.orders`)
+    await page.until(text('#runs-rows'))
+    expect(
+      await page.evaluate("[...document.querySelectorAll('#runs-rows tr')].map((row) => row.cells[1].textContent)"),
+    ).toEqual([
+      'failed, attempt 2; began late: nobody led at the due time',
+      'done; began late: the previous run was still going',
+      'skipped: the leader was delayed',
+    ])
+  })
+
+  test("keeps the selection on a role's page, and the focus in a banner, while they change", async () => {
+    const client = variety()
+    const runs = [{ dueAt: 1_000, attempt: 1, outcome: 'done', memberId: 'runner' }]
+    const { url } = await start(client, undefined, { runsOf: async () => ({ runs }) })
+    const page = await open(`${url}?role=prod.orders`)
+    await page.until(`document.querySelectorAll('#role-terms tr').length === 2 && ${text('#runs-rows')}`)
+    const places = [
+      ['#role-terms tr:last-child th', 'orders-3'],
+      ['#runs-rows tr:last-child td:last-child', 'runner'],
+      ['#role-facts dd:nth-of-type(2)', 'orders-2'],
+      ['#role-queue li', 'node-b'],
+    ]
+    for (const [index, [selector, selected]] of places.entries()) {
+      await page.evaluate(`getSelection().selectAllChildren(document.querySelector('${selector}'))`)
+      runs.unshift({ dueAt: 2_000 + index, attempt: 1, outcome: 'done', memberId: `new-${index}` })
+      client.set('prod.orders', { holder: 'orders-2', token: `4242:${9 + index}`, term: 1310 + index })
+      await page.until(
+        `${text('#role-terms')}.includes('${1310 + index}') && ${text('#runs')}.includes('new-${index}')`,
+      )
+      expect(await page.evaluate('String(getSelection()).trim()'), selector).toBe(selected)
+    }
+    await page.evaluate("document.querySelector('#role a').click(); getSelection().removeAllRanges()")
+    await page.evaluate("document.querySelector('#findings a[href$=lonely]').focus()")
+    client.set('prod.alone', { roster: [] })
+    await page.until(`${text('#findings')}.includes('prod.alone, prod.lonely')`)
+    expect(await page.evaluate('document.activeElement.textContent')).toBe('prod.lonely')
+  })
+
+  test('keeps the focus and the selection in a table whose rows come, go and change places', async () => {
+    const page = await open((await start(new FakeClient())).url)
+    const seen = await page.evaluate(`import('/table.js').then(({ fillTable }) => {
+      const table = document.body.appendChild(document.createElement('table'))
+      const link = (name) => Object.assign(document.createElement('a'), { href: '/?' + name, textContent: name })
+      let round = 0
+      const fill = (names) => fillTable(table, ['Name', 'Heard'], [...names].map((name) => [link(name), 'at ' + round++]))
+      fill('abc')
+      table.querySelectorAll('a')[1].focus()
+      const cell = table.querySelectorAll('td')[1].firstChild
+      getSelection().setBaseAndExtent(cell, 0, cell, 2)
+      return ['xabc', 'bcax', 'xcab', 'b'].map((names) => {
+        fill(names)
+        const order = [...table.querySelectorAll('a')].map((one) => one.textContent).join('')
+        return [order, document.activeElement.textContent, String(getSelection())].join(' ')
+      })
+    })`)
+    expect(seen).toEqual(['xabc b at', 'bcax b at', 'xcab b at', 'b b at'])
+  })
+
+  test('shows a role of 30 characters on one line, and a line break as a sign', async () => {
+    const client = new FakeClient()
+    for (const role of ['prod.billing.invoice-scheduler', 'x\ny\r\nz']) client.set(role)
+    const page = await open((await start(client)).url)
+    await page.until(`${rows} === 2`)
+    expect(await page.evaluate("document.querySelector('#rows a').getClientRects().length")).toBe(1)
+    expect(await page.evaluate(text('#rows tr:last-child a'))).toBe('x↵y↵z')
+  })
+
   test('says so of a role that nobody knows', async () => {
     const { url } = await start(variety())
     const page = await open(`${url}?role=nobody`)
@@ -343,6 +418,16 @@ describeWithChromium('the page', () => {
     await page.until(`${text('#role-history-note')}.includes('could not be read')`)
     client.outage = undefined
     await page.until(`${text('#role-history-note')}.endsWith('that compaction has not removed yet.')`)
+  })
+
+  test('keeps the terms that it has read when the log cannot be read again', async () => {
+    const client = variety()
+    const page = await open(`${(await start(client)).url}?role=prod.orders`)
+    await page.until("document.querySelectorAll('#role-terms tr').length === 2")
+    client.outage = away
+    client.set('prod.orders', { holder: 'orders-2', token: '4242:9', term: 1310 })
+    await page.until(`${text('#role-history-note')}.includes('could not be read')`)
+    expect(await page.evaluate(text('#role-terms tr:last-child th'))).toBe('orders-3')
   })
 
   test('needs no more width than a phone has', async () => {

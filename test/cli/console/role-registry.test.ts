@@ -83,6 +83,22 @@ describe('the book of roles', () => {
     expect(changed).toEqual(['orders'])
   })
 
+  test.each<readonly [string, readonly RoleFields[], number, readonly string[]]>([
+    ['a dead role whose last term the watch skipped', [{ state: 'expired' }], 0, []],
+    ['a dead role that client.forget has led', [{ state: 'expired' }, { holder: 'b', token: '7:1' }], 100, []],
+    ['a role that mandate forget has led', [{}, { holder: 'mandate-forget-0123abcd', token: '7:1' }], 100, []],
+    ['a dead role that a service has led since', [{ state: 'expired' }, { token: '7:1' }], 6_000, ['orders']],
+    ['a lock that was released', [{}], 100, ['orders']],
+  ])('after the next list, of %s', async (_, statuses, ledMs, left) => {
+    const { runtime, book, tell, list } = world()
+    for (const status of statuses) tell(status)
+    await runtime.advance(ledMs)
+    tell({ state: 'vacant', roster: [] })
+    await runtime.advance(1)
+    list()
+    expect([...book.roles()]).toEqual(left)
+  })
+
   test('knows after a silence that a role which no list names is still vacant', async () => {
     const { runtime, book, list, tell } = world()
     tell({ state: 'vacant' })

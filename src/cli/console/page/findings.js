@@ -35,6 +35,22 @@ const wordings = {
     remedy:
       'A running member takes over after one lease. If it recurs, find the other program that writes to the coordination topic, and stop it.',
   },
+  'job-fails': {
+    title: 'Job fails',
+    words: 'a run of the job has failed, and none has succeeded since',
+    remedy: "The service's log has the error. The next successful run ends this.",
+  },
+  'job-interrupted': {
+    title: 'Job is interrupted again and again',
+    words: 'the runs of the job are interrupted again and again',
+    remedy: "See in the service's log whether the job crashes its process, or loses the role or Kafka.",
+  },
+  'job-unled': {
+    title: 'Job did not succeed, and nobody leads it now',
+    words: 'the last run of the job did not succeed, and nobody leads it now',
+    remedy: "The service's log has the cause. The next successful run ends this.",
+    mayBeRetired: true,
+  },
   'many-terms': {
     title: 'Leader changes often',
     words: 'the leader changes often',

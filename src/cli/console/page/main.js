@@ -54,7 +54,13 @@ function showConnection() {
               'Kafka unreachable',
               `Stale since ${clock(cluster.heardAt)}: the cluster does not answer (${cluster.problem ?? 'no response'}). Check the brokers with mandate doctor.`,
             ]
-          : ['live', 'Live', '']
+          : cluster.state === 'no-topic'
+            ? [
+                'waiting',
+                'Waiting for the topic',
+                `Kafka answers, but ${cluster.problem}. The first member of a role creates it, as does mandate init. Otherwise check the console's --topic.`,
+              ]
+            : ['live', 'Live', '']
   if (cluster?.name !== undefined) setText(byId('cluster'), cluster.name)
   showTitle()
   setText(connection, words ?? '')

@@ -76,7 +76,7 @@
  *   readonly receivedAt: number,
  * }} Known `receivedAt` is in ms of `performance.now()`.
  * @typedef {{
- *   readonly state: 'starting' | 'reachable' | 'away',
+ *   readonly state: 'starting' | 'reachable' | 'away' | 'no-topic',
  *   readonly heardAt: number,
  *   readonly problem?: string,
  *   readonly unservedFleets?: readonly string[],
@@ -112,6 +112,14 @@ export class Model {
   /** Whether no news can come, because the console or Kafka is unreachable. */
   get isCutOff() {
     return this.lostAt !== undefined || this.cluster?.state === 'away'
+  }
+  /**
+   * Up to when the status is known to be true, in ms since 1970; undefined while it is kept up to date.
+   * @param {RoleStatus} status
+   */
+  staleSince({ state, observedAt }) {
+    if (this.cluster?.problem !== undefined) return Math.max(this.cluster.heardAt, observedAt)
+    return state === 'unknown' ? observedAt : this.lostAt
   }
   /** @type {{ changed(roles: readonly string[]): void, connectionChanged(): void }} */
   #listener
@@ -229,11 +237,13 @@ export function leaseLeft({ status, receivedAt }) {
 }
 
 /**
- * The state for people: a live lease whose token the broker refuses has no leader.
+ * The state for people: a live lease whose token the broker refuses has no leader, and a failing job is not well.
  * @param {RoleStatus} status
  */
-export function shownState({ state, authority }) {
-  return authority === 'superseded' && (state === 'held' || state === 'unproven') ? 'fenced' : state
+export function shownState({ state, authority, findings }) {
+  if (state !== 'held' && state !== 'unproven') return state
+  if (authority === 'superseded') return 'fenced'
+  return findings.some(({ code }) => code.startsWith('job-')) ? 'failing' : state
 }
 
 /** @param {RoleStatus} status */
@@ -243,12 +253,15 @@ export function hasManyTerms({ recentTerms = 0 }) {
 
 /**
  * The findings for people, worst first, with the page's own warning of many terms. An error stands alone, because the
- * role then has no working leader, and the other findings only describe its last one.
+ * role's work is then not done, and the other findings are its effects or describe a past leader.
  * @param {RoleStatus} status
  * @returns {readonly Finding[]}
  */
 export function shownFindings(status) {
   const error = status.findings.find(({ severity }) => severity === 'error')
+  // `forget` removes only a role that nobody leads, so only that banner has its command.
+  if (error?.code.startsWith('job-') && status.state === 'vacant' && status.roster.length === 0)
+    return [{ ...error, code: 'job-unled' }]
   if (error !== undefined) return [error]
   return hasManyTerms(status) ? [{ code: 'many-terms', severity: 'warning' }, ...status.findings] : status.findings
 }

@@ -6,6 +6,7 @@
  */
 import { remedyFor, wordingOf } from './findings.js'
 import { hasManyTerms, leaseLeft, leaseLength, shownFindings, shownState } from './model.js'
+import { patchText, setChildren } from './patch.js'
 import { ago, clock, duration, linkTo, shownName } from './text.js'
 
 /** @typedef {import('./findings.js').Remedy} Remedy */
@@ -46,7 +47,10 @@ export function byId(id) {
  * @param {string} text
  */
 export function setText(element, text) {
-  if (element.textContent !== text) element.textContent = text
+  if (element.textContent === text) return
+  const [only, second] = element.childNodes
+  if (only instanceof Text && second === undefined && text !== '') patchText(only, text)
+  else element.textContent = text
 }
 
 /**
@@ -210,7 +214,7 @@ export class Overview {
     const changedAt =
       known.status.changedAt ?? (state === 'held' && beganAt !== undefined ? Number(beganAt) : undefined)
     setText(row.changed, changedAt === undefined ? '–' : ago(Date.now() - changedAt))
-    row.changed.title = changedAt === undefined ? `${state} since before the console started` : clock(changedAt)
+    row.changed.title = changedAt === undefined ? 'The console has seen no change' : clock(changedAt)
   }
 
   /** @param {Row} row */
@@ -227,6 +231,7 @@ export class Overview {
     empty.hidden = shown > 0
     if (all > 0) setText(empty, 'No role matches the filter.')
     else if (this.#model.roles.size > 0) setText(empty, 'There is no role outside of fleets.')
+    else if (this.#model.cluster?.state === 'no-topic') setText(empty, 'There is no role yet.')
     else setText(empty, this.#model.isSettled ? 'The coordination topic holds no role yet.' : 'Reading …')
   }
 
@@ -241,7 +246,7 @@ export class Overview {
       const severity = severityOf.get(code) ?? 'info'
       return banner({ title: wordingOf(code).title, severity, ...remedyFor(code, names) }, names, linkTo)
     })
-    byId('findings').replaceChildren(...banners)
+    setChildren(byId('findings'), banners)
   }
 
   /** @param {readonly IntersectionObserverEntry[]} entries */
@@ -272,6 +277,7 @@ function rankOf(code) {
 export function banner({ title, severity, ...remedy }, names, linkOf) {
   const element = make('p', '', 'banner')
   element.dataset.severity = severity
+  element.dataset.key = title
   element.append(make('strong', `${title}: `))
   names.slice(0, maxNamesInBanner).forEach((name, index) => {
     if (index > 0) element.append(', ')

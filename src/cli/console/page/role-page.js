@@ -5,8 +5,8 @@
 import { deadMemberRemedy, remedyFor, wordingOf } from './findings.js'
 import { shownFindings, shownState } from './model.js'
 import { byId, cell, make, remedyParts, setText, showLease } from './overview.js'
+import { setChildren } from './patch.js'
 import { showRuns } from './runs.js'
-import { setChildren } from './table.js'
 import { clock, duration, endingText, shownName, stateMeanings } from './text.js'
 
 /** @typedef {import('./model.js').Model} Model */
@@ -22,7 +22,8 @@ import { clock, duration, endingText, shownName, stateMeanings } from './text.js
  *   readonly ending: string,
  *   readonly endedAt?: string,
  *   readonly silentSince?: string,
- * }} Term
+ *   readonly knownUntil?: number | undefined,
+ * }} Term `knownUntil` is the start of an outage, after which nobody knows whether the term went on.
  * @typedef {{ readonly startedAt: number, readonly problem?: string, readonly terms: readonly Term[] }} History
  */
 
@@ -43,13 +44,10 @@ export class RolePage {
   #asking = undefined
   #factsFor = ''
   #hasAsked = false
-  #meter = make('meter')
-  #left = make('span')
 
   /** @param {Model} model */
   constructor(model) {
     this.#model = model
-    this.#meter.setAttribute('aria-label', 'Lease left')
     setInterval(() => this.#tick(), 1_000)
   }
 
@@ -82,32 +80,41 @@ export class RolePage {
   #render() {
     const known = this.#role === undefined ? undefined : this.#model.roles.get(this.#role)
     byId('role-missing').hidden = known !== undefined || !this.#model.isSettled || !this.#hasAsked
-    byId('role-body').hidden = known === undefined
-    if (known === undefined) return
+    for (const part of ['role-summary', 'role-body']) byId(part).hidden = known === undefined
+    if (known === undefined) {
+      // If the role comes back, it may have another past.
+      if (this.#factsFor !== '') this.#history = undefined
+      this.#factsFor = ''
+      return
+    }
     const { holder, term, token, termExact, beganAt, authority, changedAt, roster, recentTerms, lease } = known.status
     const state = shownState(known.status)
     const notes = shownFindings(known.status).map(({ code, severity }) => {
       const note = make('li', `${wordingOf(code).words}.`, 'banner')
       note.dataset.severity = severity
+      note.dataset.key = code
       const isDeadMember = known.status.fleet !== undefined && wordingOf(code).mayBeRetired
       note.append(...remedyParts(isDeadMember ? deadMemberRemedy : remedyFor(code, [known.status.role])))
       return note
     })
     setChildren(byId('role-findings'), notes)
     const members = roster.map(({ memberId }) => make('li', shownName(memberId)))
-    byId('role-queue').replaceChildren(...members)
+    setChildren(byId('role-queue'), members)
     byId('role-queue-empty').hidden = members.length > 0
-    const since = changedAt === undefined || state === 'fenced' ? '' : `, since ${clock(changedAt)}`
+    // `changedAt` dates the last status that Kafka gave, and not what the console makes of it.
+    const sinceAt = state === 'unknown' ? this.#model.staleSince(known.status) : changedAt
+    const since = sinceAt === undefined || state === 'fenced' || state === 'failing' ? '' : `, since ${clock(sinceAt)}`
     const length = lease === undefined ? 0 : Number(lease.deadline) - Number(lease.grantedAt)
     const left = make('span', '', 'lease')
-    left.append(this.#meter, this.#left)
-    showLease(this.#meter, this.#left, known)
+    const meter = left.appendChild(make('meter'))
+    meter.setAttribute('aria-label', 'Lease left')
+    showLease(meter, left.appendChild(make('span')), known)
     const { coordinatorToken } = known.status
     const chip = make('span', state, 'state')
     chip.dataset.state = state
     const stateFact = make('span')
     stateFact.append(chip, ` ${stateMeanings[state] ?? ''}${since}`)
-    byId('role-facts').replaceChildren(
+    setChildren(byId('role-facts'), [
       ...fact('State', stateFact),
       ...fact('Holder', holder === undefined ? '–' : shownName(holder)),
       ...fact('Term', term === undefined ? '–' : termExact ? term : `${term} or smaller`),
@@ -119,7 +126,7 @@ export class RolePage {
         : fact("Broker's newest token", coordinatorToken)),
       ...fact('Lease left', left),
       ...(lease === undefined ? [] : fact('Lease', `${duration(length)} from each renewal`)),
-    )
+    ])
     const factsFor = JSON.stringify([state, holder, term, recentTerms])
     if (this.#factsFor === factsFor) return
     this.#factsFor = factsFor
@@ -147,15 +154,16 @@ export class RolePage {
     if (token !== undefined && !terms.some((one) => one.token === token))
       terms.unshift({ holder, token, term, termExact, beganAt, beganExact: true, ending: 'open' })
     const firstEnded = state === 'vacant' ? 0 : 1
+    const knownUntil = this.#model.staleSince(status)
     return terms.map((one, index) =>
-      one.ending === 'open' && index >= firstEnded ? { ...one, ending: 'unread' } : one,
+      one.ending === 'open' && index >= firstEnded ? { ...one, ending: 'unread' } : { ...one, knownUntil },
     )
   }
 
   #tick() {
     const known = this.#role === undefined ? undefined : this.#model.roles.get(this.#role)
     if (known === undefined || document.hidden) return
-    showLease(this.#meter, this.#left, known)
+    this.#render()
     const terms = this.#terms()
     const length = byId('role-terms').querySelector('[data-label="Duration"]')
     if (terms[0] !== undefined && length !== null) setText(length, lengthOf(terms[0], 0))
@@ -179,7 +187,7 @@ export class RolePage {
   #showHistory() {
     const note = byId('role-history-note')
     const terms = this.#terms()
-    byId('role-terms').replaceChildren(...terms.map(termRow))
+    setChildren(byId('role-terms'), terms.map(termRow))
     drawStrip(terms)
     if (this.#history === undefined) return setText(note, 'Reading the log …')
     const { startedAt, problem } = this.#history
@@ -188,7 +196,7 @@ export class RolePage {
       note,
       problem === undefined
         ? `Shows ${seen}, and earlier ones that compaction has not removed yet.`
-        : `Shows only ${seen}, because the coordination topic could not be read: ${problem}.`,
+        : `Shows only ${seen} and those that it has read earlier, because the coordination topic could not be read: ${problem}.`,
     )
   }
 }
@@ -220,6 +228,7 @@ const authorityWords = {
  */
 function fact(name, value) {
   const description = make('dd')
+  description.dataset.key = name
   description.append(value)
   return [make('dt', name), description]
 }
@@ -231,6 +240,7 @@ function fact(name, value) {
 function termRow(term, index) {
   const row = make('tr')
   row.setAttribute('role', 'row')
+  row.dataset.key = term.token
   const holder = make('th', '', 'role')
   holder.setAttribute('role', 'rowheader')
   holder.scope = 'row'
@@ -257,8 +267,8 @@ function termRow(term, index) {
  * @param {Term} term
  * @param {number} index 0 for the newest term
  */
-function timesOf({ beganAt, ending, endedAt, silentSince }, index) {
-  const to = ending === 'open' || (ending === 'expired' && index === 0) ? Date.now() : Number(endedAt)
+function timesOf({ beganAt, ending, endedAt, silentSince, knownUntil = Date.now() }, index) {
+  const to = ending === 'open' || (ending === 'expired' && index === 0) ? knownUntil : Number(endedAt)
   const from = Number(beganAt)
   return { from, silentFrom: Math.min(to, Math.max(from, Number(silentSince ?? to))), to }
 }
@@ -272,7 +282,8 @@ function lengthOf(term, index) {
   if (Number.isNaN(to)) return '–'
   const silence = silentFrom < to ? `, then silent for ${duration(to - silentFrom)}` : ''
   const ledMs = Math.max(0, silentFrom - from)
-  return `${term.beganExact ? '' : 'over '}${ledMs < 1_000 ? `${ledMs} ms` : duration(ledMs)}${silence}`
+  const isExact = term.beganExact && (term.ending !== 'open' || term.knownUntil === undefined)
+  return `${isExact ? '' : 'over '}${ledMs < 1_000 ? `${ledMs} ms` : duration(ledMs)}${silence}`
 }
 
 /**
@@ -290,7 +301,10 @@ function drawStrip(terms) {
   const first = Math.min(...spans.map(({ from }) => from))
   const last = Math.max(Date.now(), ...spans.map(({ to }) => to))
   const ticks = spans.length === 0 ? [] : [first, (first + last) / 2, last]
-  byId('role-axis').replaceChildren(...ticks.map((at) => make('span', clock(at))))
+  setChildren(
+    byId('role-axis'),
+    ticks.map((at) => make('span', clock(at))),
+  )
   const bars = spans.map(({ holder, from, to }) => {
     const rect = document.createElementNS('http://www.w3.org/2000/svg', 'rect')
     const scale = 1_000 / Math.max(1, last - first)

@@ -1,8 +1,8 @@
-/**
- * Tables that are filled again and again. Only cells that differ are replaced, so an update takes no focus and no
- * selection.
- */
+/** Tables that are filled again and again. */
 import { cell, make } from './overview.js'
+import { setChildren } from './patch.js'
+
+export { setChildren }
 
 /**
  * Narrow screens show a table as blocks, and browsers then forget its roles.
@@ -16,20 +16,6 @@ export function tablePart(tag, role, ...children) {
   element.setAttribute('role', role)
   element.append(...children)
   return element
-}
-
-/**
- * @param {Element} parent
- * @param {readonly Node[]} children
- */
-export function setChildren(parent, children) {
-  for (const [index, child] of children.entries()) {
-    const shown = parent.childNodes[index]
-    if (shown === undefined) parent.append(child)
-    else if (shown instanceof Element && shown.matches('tbody, tr')) setChildren(shown, [...child.childNodes])
-    else if (!shown.isEqualNode(child)) shown.replaceWith(child)
-  }
-  while (parent.childNodes.length > children.length) parent.lastChild?.remove()
 }
 
 /**

@@ -10,6 +10,7 @@ export const stateMeanings = {
   vacant: 'nobody holds the role',
   held: 'the lease is live',
   fenced: "the lease has not expired, but the broker refuses the holder's token",
+  failing: 'the lease is live, but the runs of the job do not succeed',
   expired: 'the lease expired, and nobody took over yet',
   unproven: 'the age of the lease is not known until its next renewal, so the holder may be dead',
   unreadable: 'the lease cannot be decoded',
@@ -26,6 +27,7 @@ const endingWords = {
   succeeded: 'fell silent, then taken over',
   unreadable: 'lease became unreadable',
   expired: 'fell silent, lease expired',
+  forgotten: 'fell silent, then removed by forget',
   unread: 'reading …',
 }
 
@@ -72,11 +74,14 @@ export function clock(ms) {
 const unseen = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu
 
 /**
- * A name with control characters as escapes, and in quotes if it begins or ends with a blank.
+ * A name or an error's text, with a line break as ↵ and other control characters as escapes. It is in quotes if it
+ * begins or ends with a blank.
  * @param {string} name
  */
 export function shownName(name) {
-  const text = name.replace(unseen, (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`)
+  const text = name
+    .replace(/\r?\n/g, '↵')
+    .replace(unseen, (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`)
   return text.trim() === text ? text : `"${text}"`
 }
 
