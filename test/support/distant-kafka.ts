@@ -9,12 +9,13 @@ import { MemoryConnection } from '../../src/testing/memory/connection.js'
 export function distantKafka(
   clock: ManualClock,
   cluster: MemoryCluster,
-  roundTripMs: number,
+  roundTripMs: number | (() => number),
   isSilent: () => boolean = () => false,
 ): ConnectableCluster {
+  const tripMs = typeof roundTripMs === 'number' ? () => roundTripMs : roundTripMs
   const network: Network = {
-    carry: (passage) => void clock.setTimer(roundTripMs / 2, () => isSilent() || passage.arrive()),
-    dial: (_, connected) => void clock.setTimer(roundTripMs, connected),
+    carry: (passage) => void clock.setTimer(tripMs() / 2, () => isSilent() || passage.arrive()),
+    dial: (_, connected) => void clock.setTimer(tripMs(), connected),
     enter: (event) => event(),
   }
   return { connectCluster: () => new MemoryConnection({ cluster, network, runtime: clock }) }

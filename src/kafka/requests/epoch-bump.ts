@@ -59,8 +59,12 @@ interface LockWaiter {
 interface LockQueue {
   taken: boolean
   readonly waiting: LockWaiter[]
-  fastestLookupMs: number | undefined
+  /** The round trips of the last lookups since a failure, in ms, the newest last. */
+  lookupsMs: readonly number[]
 }
+
+/** One or two held-up lookups must not loosen I10 (fresh knowledge), but a cluster that has turned slow must. */
+const rememberedLookups = 3
 
 /** The parts of a `Cluster` that are made before its `EpochBumps`. */
 interface ClusterParts {
@@ -107,7 +111,7 @@ export class EpochBumps {
   ): Promise<BumpLock> {
     const node = await this.#coordinatorOf(role, permission, deadline)
     deadline.signal?.throwIfAborted()
-    const queue = entryOf(this.#queues, node.id, () => ({ taken: false, waiting: [], fastestLookupMs: undefined }))
+    const queue = entryOf(this.#queues, node.id, () => ({ taken: false, waiting: [], lookupsMs: [] }))
     if (queue.taken) await this.#wait(queue, priority, deadline, prepare)
     else queue.taken = true
     return new BumpLock(this.#cluster, role, node, queue, () => this.#passOn(queue))
@@ -191,9 +195,10 @@ export class BumpLock {
     this.#release = release
   }
 
-  /** Round trip of the fastest lookup at this broker, in ms; undefined before the first. */
+  /** Round trip of the fastest recent lookup at this broker, in ms; undefined before the first. */
   get fastestLookupMs(): number | undefined {
-    return this.#queue.fastestLookupMs
+    const { lookupsMs } = this.#queue
+    return lookupsMs.length === 0 ? undefined : Math.min(...lookupsMs)
   }
 
   /** Releases the lock. A second call does nothing. */
@@ -231,7 +236,7 @@ export class BumpLock {
     const disposition = dispositionOf('DescribeTransactions', description.errorCode)
     if (disposition === 'ok' || disposition === 'absent') {
       const roundTrip = respondedAt - (repeatedAt ?? sentAt)
-      this.#queue.fastestLookupMs = Math.min(this.#queue.fastestLookupMs ?? roundTrip, roundTrip)
+      this.#queue.lookupsMs = [...this.#queue.lookupsMs, roundTrip].slice(-rememberedLookups)
       const lookup = transactionLookup(description, disposition === 'ok', sentAt, respondedAt)
       return repeatedAt === undefined ? lookup : { ...lookup, repeatedAt }
     }
@@ -280,7 +285,7 @@ export class BumpLock {
   }
 
   #forgetCoordinator(): void {
-    this.#queue.fastestLookupMs = undefined
+    this.#queue.lookupsMs = []
     this.#cluster.coordinators.trackError(transactionKey(this.#role))
     this.#cluster.coordinators.forget(transactionKey(this.#role))
   }

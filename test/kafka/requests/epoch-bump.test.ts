@@ -268,14 +268,16 @@ test('the lock is passed on once, also if it is released twice just as the next 
   expect(waiters.map((one) => one.now().state)).toEqual(['rejected', 'fulfilled', 'pending'])
 })
 
-test('the fastest lookup of a broker is remembered until it fails', async () => {
+test('the fastest of the last three lookups of a broker is remembered until it fails', async () => {
   const { connection, epochBumps, runtime } = world()
   const lock = await epochBumps.takeLock(role, 'challenge', deadline)
-  for (const ms of [30, 10, 20]) {
+  const fastest: (number | undefined)[] = []
+  for (const ms of [30, 10, 700, 900, 800, 20]) {
     connection.next('DescribeTransactions', () => sleep(runtime, ms).then(() => description()))
     await runtime.settle(lock.describeTransaction(deadline))
+    fastest.push(lock.fastestLookupMs)
   }
-  expect(lock.fastestLookupMs).toBe(10)
+  expect(fastest).toEqual([30, 10, 10, 10, 700, 20])
   connection.next('DescribeTransactions', description({ transactionalId: 'other' }), lost)
   await expect(lock.describeTransaction(deadline)).rejects.toThrow("does not include 'orders'")
   await expect(lock.describeTransaction(deadline)).rejects.toThrow("'orders' did not respond: closed")
