@@ -1,6 +1,6 @@
 /** On real Kafka, dead standbys leave the queue, and the signs of life cost the living nothing beside the last release. */
 import { setTimeout as delay } from 'node:timers/promises'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { type ClientOptions, CoordinationClient } from '../../../src/index.js'
 import { startCluster } from '../../../tools/brokers/cluster.js'
 import { Child, compiledProgram } from '../../support/child.js'
@@ -23,7 +23,7 @@ const oneBroker = { nodes: 1, transactionVersion: 2 } as const
 
 const children: Child[] = []
 beforeAll(() => buildOlder(lastRelease))
-afterAll(() => Promise.all(children.map((child) => child.kill())))
+afterEach(() => Promise.all(children.splice(0).map((child) => child.kill())))
 
 async function start(build: Build, options: Partial<ClientOptions>): Promise<Child> {
   const words = [compiledProgram(entryPoints[build]), JSON.stringify(options)]
@@ -85,9 +85,10 @@ describeWithKafka('standbys', oneBroker, (cluster) => {
       const options = { kafka: { brokers: [...proxy.bootstrap] }, topic: freshName('coordination') }
       const { lost, kill } = await group(build, options, rolesOf(1_000), 2)
       await delay(20_000)
-      const requests = proxy.rule({ times: Infinity }, { do: 'delay', ms: 0 })
+      let count = 0
+      const counter = proxy.rule({ when: () => ++count < 0 }, { do: 'drop' })
       await delay(60_000)
-      const count = requests.treated.length
+      counter.remove()
       expect(lost()).toBe(0)
       await kill()
       await proxy.close()
@@ -164,10 +165,11 @@ describeWithBrokers('standbys in trouble', () => {
     const play = async (build: Build) => {
       const broker = await withFewConnections()
       onTestFinished(() => broker.stop())
-      const roles = rolesOf(16)
+      const [roles, began] = [rolesOf(16), performance.now()]
       const { leader, lost, kill } = await group(build, { kafka: broker.kafka }, roles, 2)
       const queues = () => Promise.all(roles.map((role) => queueOf(leader, role)))
       await eventually(async () => expect((await queues()).flat()).toHaveLength(32))
+      tell(`${build}: the queues stood after ${(performance.now() - began).toFixed(0)} ms`)
       const before = await queues()
       for (let round = 0; round < 15; round++) await ask(leader, { do: 'renew', roles })
       await delay(120_000)
