@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { runsBlock } from '../../src/cli/output/runs-text.js'
 import type { ScheduleOptions } from '../../src/index.js'
 import { collectMetrics } from '../../src/metrics/index.js'
-import { clock, failure, newClient } from '../support/memory.js'
+import { clock, failure, newClient, pause } from '../support/memory.js'
 import { killProcess } from '../support/memory-processes.js'
 import { advanceTo, attempts, dueAt, type Job, replica, starts, useNight, warnings } from './nightly.js'
 
@@ -76,6 +76,18 @@ test.each<[string, number, ScheduleOptions, number[]]>([
   await advanceTo(100)
   expect([starts, await attempts()]).toEqual([wanted, ['failed 1']])
   expect(warnings.slice(1)).toEqual([expect.stringContaining('no room for attempt 2')])
+})
+
+test('a suspended machine does not shorten the pause', async () => {
+  const slow: Job = (leadership, run) =>
+    run.attempt === 1 ? pause(8_000).then(() => fails(leadership, run)) : Promise.resolve()
+  const { process } = replica('a', slow, retry)
+  await advanceTo(1)
+  process.suspend()
+  await advanceTo(6)
+  process.wake()
+  await advanceTo(30)
+  expect(starts).toEqual([0, 18])
 })
 
 test('a clock that is set back does not lengthen the pause', async () => {
