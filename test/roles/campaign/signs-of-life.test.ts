@@ -4,7 +4,7 @@ import { Fleet } from '../../../src/fleet/index.js'
 import { type ClientOptions, decodeKey } from '../../../src/index.js'
 import { RequestFailure } from '../../../src/kafka/requests/connection.js'
 import { silentLogger } from '../../support/logger.js'
-import { clock, cluster, durationOf, newClient, useCluster, withDelays } from '../../support/memory.js'
+import { clock, cluster, durationOf, newClient, pause, record, useCluster, withDelays } from '../../support/memory.js'
 import { probedClient } from '../probed-client.js'
 
 const role = 'controller'
@@ -118,4 +118,80 @@ test("no member's id may look like a sign", () => {
   expect(() => newClient({ memberId: '~alive-7' })).toThrow(
     expect.objectContaining({ code: 'CONFIG', option: 'memberId', message: expect.stringContaining('~alive-7') }),
   )
+})
+
+/** Resolves when a standby, whose signs take 100 ms, has lost the one for the second renewal. */
+async function loseOneSign({ roster }: Awaited<ReturnType<typeof lead>>) {
+  const { client, connection } = probedClient('distant')
+  client.acquire(role).catch(() => undefined)
+  await clock.advance(1_000)
+  const [{ offset } = { offset: -1n }] = await roster()
+  let count = 0
+  connection.always('Produce', ({ channel }, pass) =>
+    channel === 'upkeep' && ++count === 2 ? 'silent' : pause(100).then(pass),
+  )
+  await clock.advanceUntil(() => count === 2, 90_000)
+  return offset
+}
+
+test('a standby keeps its place if one sign is lost, however rare the renewals are', async () => {
+  const leader = await lead({ leaseMs: 60_000, renewIntervalMs: 40_000 })
+  const offset = await loseOneSign(leader)
+  await clock.advance(200_000)
+  expect(await leader.roster()).toMatchObject([{ offset }])
+})
+
+test('a standby keeps its place if a sign is lost, and then the renewals stop for most of a lease', async () => {
+  const link = cluster.link()
+  const leader = await lead({ leaseMs: 120_000, kafka: link, logger: silentLogger })
+  const offset = await loseOneSign(leader)
+  await clock.advance(100)
+  link.cut()
+  await clock.advance(95_000)
+  link.heal()
+  await clock.advance(60_000)
+  expect(leader.leadership.signal.aborted).toBe(false)
+  expect(await leader.roster()).toMatchObject([{ offset }])
+})
+
+test.each([-3_600_000, 3_600_000])(
+  "dead standbys leave after the leader's wall clock has jumped by %s ms",
+  async (ms) => {
+    let offsetMs = 0
+    const runtime = {
+      monotonicNow: () => clock.monotonicNow(),
+      wallNow: () => clock.wallNow() + offsetMs,
+      setTimer: clock.setTimer.bind(clock),
+      random: () => clock.random(),
+      randomBytes: (length: number) => clock.randomBytes(length),
+      processName: () => clock.processName(),
+    }
+    const { queue } = await lead({ runtime })
+    await standby('live')
+    ;(await standby('first')).link.cut()
+    await clock.advance(55_000)
+    ;(await standby('second')).link.cut()
+    await clock.advance(20_000)
+    expect(await queue()).toEqual(['live', 'second'])
+    offsetMs = ms
+    await clock.advance(55_000)
+    expect(await queue()).toEqual(['live'])
+  },
+)
+
+test.each([500, 7_000])('a leader whose transactions of %s ms follow each other removes a dead standby', async (ms) => {
+  cluster.createTopic('orders')
+  const { leadership, queue } = await lead()
+  await standby('live')
+  ;(await standby('dead')).link.cut()
+  const write = async () => {
+    for (;;)
+      await leadership.transact(async (transaction) => {
+        await transaction.send(record('a'))
+        await pause(ms)
+      })
+  }
+  write().catch(() => undefined)
+  await clock.advance(60_000)
+  expect([leadership.signal.aborted, await queue()]).toEqual([false, ['live']])
 })
