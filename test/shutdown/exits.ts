@@ -47,7 +47,7 @@ export async function stage(brokers = 1): Promise<Stage> {
     await client('reader').acquire(crypto.randomUUID())
     return (await readCommittedLog(broker.bootstrap, defaultTopic)).flatMap((record) => {
       const key = record.key && record.value === null ? decodeKey(record.key) : undefined
-      if (key?.kind !== 'registration') return []
+      if (key?.kind !== 'registration' || key.member.startsWith('~alive-')) return []
       return `${headerText(record, 'mandate-exited-term') === undefined ? 'left' : 'exited'} ${key.role}`
     })
   }

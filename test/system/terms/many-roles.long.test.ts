@@ -315,7 +315,7 @@ describe.each(kinds())('$name', ({ name, kind }) => {
         `${name}: standing by for ${count}: ${((100 * idle.cpuMs) / idle.elapsedMs).toFixed(2)} % of a core, ${(requests / seconds).toFixed(2)} requests a second, ` +
           `${idle.sockets} sockets, ${(idle.timersSet / seconds).toFixed(1)} timers set a second`,
       )
-      expect(idle.sockets).toBeLessThanOrEqual(maxSockets)
+      expect(idle.sockets, 'with that of the signs of life').toBeLessThanOrEqual(maxSockets + 1)
       expect(requests / seconds).toBeLessThan(2)
       // kafkajs sets one a millisecond where it is left alone.
       expect(idle.timersSet / seconds).toBeLessThan(20)

@@ -182,7 +182,10 @@ describe.each(kinds())('$name', ({ kind }) => {
         const [holder, earlier, later] = [clientOf('holder'), clientOf('same', {}, proxy.bootstrap), clientOf('same')]
         try {
           const held = await holder.acquire(role)
-          const rule = proxy.rule({ api: 'Produce', skip: late === 'registration' ? 0 : 1 }, { do: 'hold' })
+          const rule = proxy.rule(
+            { api: 'Produce', when: (request) => !request.mentions('~alive-'), skip: late === 'registration' ? 0 : 1 },
+            { do: 'hold' },
+          )
           earlier.acquire(role).catch(() => undefined)
           await untilWaiting(holder, role, ['same'])
           await earlier.close()
@@ -347,7 +350,7 @@ describe.each(kinds())('$name', ({ kind }) => {
         await untilWaiting(holder, wanted, ['busy'])
         await lookWhenFinished(bootstrap, led)
         const [described, bumped] = [proxy.seen('DescribeTransactions'), proxy.seen('InitProducerId')]
-        const block = proxy.rule({ api: 'Produce' }, { do: 'hold' })
+        const block = proxy.rule({ api: 'Produce', when: (request) => !request.mentions('~alive-') }, { do: 'hold' })
         expect(await held.resign()).toBe('resigned')
         await described
         const sending = leadership.send(oneRecord(guarded, 'held up'))
