@@ -63,7 +63,7 @@ interface LockQueue {
   lookupsMs: readonly number[]
 }
 
-/** One or two held-up lookups must not loosen I10 (fresh knowledge), but a cluster that has turned slow must. */
+/** One or two held-up lookups must not loosen the limit (I10, fresh knowledge), but a slow cluster must. */
 const rememberedLookups = 3
 
 /** The parts of a `Cluster` that are made before its `EpochBumps`. */
