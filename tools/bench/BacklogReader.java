@@ -22,13 +22,14 @@ public final class BacklogReader {
       Map<String, Object> pass;
       long cpuUs = cpuUs();
       try (var consumer = new KafkaConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+        // Connects.
+        consumer.partitionsFor(input.get(0).topic());
+        long startedAt = System.nanoTime();
         consumer.assign(input);
         consumer.seekToBeginning(input);
         long bytes = 0;
-        long startedAt = 0;
         for (int left = setup.get("records").asInt(); left > 0; ) {
           for (var record : consumer.poll(Duration.ofSeconds(1))) {
-            if (bytes == 0) startedAt = System.nanoTime();
             bytes += record.value().length;
             if (header != null) bytes += record.key().length + record.headers().lastHeader(header).value().length;
             left--;

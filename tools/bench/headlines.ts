@@ -14,7 +14,12 @@ export interface Headline {
 
 const stores = [['etcd'], ['ZooKeeper'], ['PostgreSQL'], ['redlock, not fenced', 'unfenced Redis']] as const
 const clients = [['Java client'], ['stock kafkajs', 'kafkajs']] as const
-const writers = [...clients, ...stores] as const
+const allClients = [
+  ...clients,
+  ['@platformatic/kafka', 'Platformatic'],
+  ['@confluentinc/kafka-javascript', 'Confluent'],
+] as const
+const writers = [...allClients, ...stores] as const
 const callers = [['a PostgreSQL function', 'PostgreSQL'], ['BullMQ'], ['Restate']] as const
 const postgresql = ['PostgreSQL, synchronous_commit on', 'PostgreSQL'] as const
 const streams = ['Kafka Streams'] as const
@@ -30,9 +35,17 @@ const comparisons: readonly Headline[] = [
     variant: { subject: 'mandate, one send', chart: 'write-one-send' },
     title: '512 messages in one send',
     better: 'higher',
-    rivals: clients,
+    rivals: allClients,
   },
-  { measure: 'read-backlog', title: 'Reading a backlog', better: 'higher', rivals: clients },
+  { measure: 'read-backlog', title: 'Reading a backlog', better: 'higher', rivals: allClients },
+  ...['gzip', 'snappy', 'lz4', 'zstd'].map(
+    (codec): Headline => ({
+      measure: `read-small-${codec}`,
+      title: `Reading batches of 2 records, ${codec}`,
+      better: 'higher',
+      rivals: allClients,
+    }),
+  ),
   { measure: 'shard-throughput', title: 'Read, transform and write', better: 'higher', rivals: clients },
   { measure: 'call-remote-one', title: 'One remote call', better: 'lower', rivals: callers },
   { measure: 'call-remote-all', title: 'CPU time per call, 256 in flight', better: 'lower', rivals: callers },

@@ -11,7 +11,7 @@ import { longestIteration } from './longest-iteration.js'
 import type { Measure } from './measure.js'
 import { messageMeasures } from './messages/measures.js'
 import { observingMeasures } from './observing.js'
-import { readBacklog, readHeaders } from './read-backlog.js'
+import { backlogMeasures, readHeaders } from './read-backlog.js'
 import { rivalMeasures } from './rivals/measures.js'
 import { withRivals } from './rivals/rows.js'
 import { scaleMeasures } from './scale.js'
@@ -30,7 +30,7 @@ export const measures: readonly Measure[] = [
   ...recoveryMeasures,
   ...messageMeasures,
   ...callMeasures,
-  readBacklog,
+  ...backlogMeasures,
   readHeaders,
   copyDelay,
   rolesAtOnce,

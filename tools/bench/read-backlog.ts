@@ -1,8 +1,7 @@
-/** Each round reads the same backlog of one partition from its start. Every client has its default settings. */
-import { randomUUID } from 'node:crypto'
-import { deferred } from '../../src/base/deferred.js'
+/** Each round reads the same backlog of one partition from its start. mandate and the Java client have their default settings. */
+import zlib from 'node:zlib'
 import { CoordinationClient } from '../../src/index.js'
-import { startMeasuredJava } from '../../test/support/java.js'
+import { runJava, startMeasuredJava } from '../../test/support/java.js'
 import { kafkaAt } from '../../test/support/kafkajs.js'
 import { makeBacklog } from './backlog.js'
 import { check, shrunk } from './durable/accounts.js'
@@ -10,12 +9,20 @@ import { cpuUs } from './durable/callers.js'
 import { type Bench, loadLibrary, type Measure, type Subject } from './measure.js'
 import { oncePerRun } from './once-per-run.js'
 import { placeOn } from './place.js'
+import type { Valued } from './rivals/node-clients.js'
+import {
+  confluentReader,
+  kafkajsReader,
+  type NodeReader,
+  platformaticReader,
+  type Reading,
+} from './rivals/node-readers.js'
 import { missingJava } from './writes.js'
 
-/** Timed from the first batch, so that joining a group does not count. */
+/** Timed from the call to the last record. The client has connected before. */
 interface Pass {
-  bytes: number
-  ms: number
+  readonly bytes: number
+  readonly ms: number
 }
 
 /** The CPU time is that of all threads. */
@@ -29,82 +36,51 @@ interface Reader<Figures = Pass> {
   close(): Promise<unknown>
 }
 
-const shape = { partitions: 1, records: 1_000_000, bytes: 200 }
-const allBytes = shape.records * shape.bytes
-
-function beginPass(): [Pass, (messages: readonly { readonly value: Buffer | null }[]) => void] {
-  const pass = { bytes: 0, ms: 0 }
-  let startedAt: number | undefined
-  return [
-    pass,
-    (messages) => {
-      startedAt ??= performance.now()
-      for (const { value } of messages) pass.bytes += value?.length ?? 0
-      pass.ms = performance.now() - startedAt
-    },
-  ]
+interface Filled {
+  readonly topic: string
+  readonly records: number
 }
 
-function subject(name: string, open: (bench: Bench, topic: string) => Promise<Reader>): Subject {
-  return {
-    name,
-    async open(bench) {
-      const backlog = await makeBacklog(bench.brokers, shape)
-      const reader = await open(bench, backlog.topic)
-      await reader.pass()
-      return {
-        async round() {
-          const { bytes, ms } = await reader.pass()
-          if (bytes !== allBytes) throw new Error(`It read ${bytes} bytes of ${allBytes}`)
-          return [(shape.records / ms) * 1_000]
-        },
-        async close() {
-          await reader.close()
-          await backlog.remove()
-        },
-      }
-    },
-  }
+const valueBytes = 200
+
+async function timed(records: number, read: Reading['read']): Promise<Pass> {
+  let [left, bytes, ms] = [records, 0, 0]
+  const startedAt = performance.now()
+  await read((messages: readonly Valued[]) => {
+    for (const { value } of messages) bytes += value?.length ?? 0
+    ms = performance.now() - startedAt
+    left -= messages.length
+    return left
+  })
+  return { bytes, ms }
 }
 
-async function mandate({ brokers, library }: Bench, topic: string): Promise<Reader> {
+async function mandate({ brokers, library }: Bench, { topic, records }: Filled): Promise<Reader> {
   const { CoordinationClient } = await loadLibrary(library)
   const client = new CoordinationClient({ kafka: kafkaAt(brokers) })
   return {
-    async pass() {
-      const [pass, count] = beginPass()
-      for await (const { messages } of client.read(topic, { until: 'end' })) count(messages)
-      return pass
-    },
+    pass: () =>
+      timed(records, async (count) => {
+        for await (const { messages } of client.read(topic, { until: 'end' })) count(messages)
+      }),
     close: () => client.close(),
   }
 }
 
-async function kafkajs({ brokers }: Bench, topic: string): Promise<Reader> {
+async function rival(reader: NodeReader, { brokers }: Bench, { topic, records }: Filled): Promise<Reader> {
   return {
     async pass() {
-      const [pass, count] = beginPass()
-      const consumer = kafkaAt(brokers).consumer({ groupId: randomUUID() })
-      const over = deferred<void>()
-      consumer.on(consumer.events.CRASH, ({ payload }) => over.reject(payload.error))
-      await consumer.subscribe({ topic, fromBeginning: true })
-      await consumer.run({
-        autoCommit: false,
-        async eachBatch({ batch }) {
-          count(batch.messages)
-          if (pass.bytes >= allBytes) over.resolve()
-        },
-      })
-      await over.promise
-      await consumer.disconnect()
+      const reading = await reader.connect(brokers, topic, records)
+      const pass = await timed(records, reading.read)
+      await reading.close()
       return pass
     },
     close: async () => {},
   }
 }
 
-async function java({ brokers }: Bench, topic: string, setup: object = shape): Promise<Reader<Pass & CpuPass>> {
-  const child = await startMeasuredJava('tools/bench/BacklogReader', { bootstrap: brokers.join(), topic, ...setup })
+async function java({ brokers }: Bench, setup: Filled & { readonly header?: string }): Promise<Reader<Pass & CpuPass>> {
+  const child = await startMeasuredJava('tools/bench/BacklogReader', { bootstrap: brokers.join(), ...setup })
   return {
     pass: async () => (await child.ask({})).value as Pass & CpuPass,
     close() {
@@ -114,25 +90,75 @@ async function java({ brokers }: Bench, topic: string, setup: object = shape): P
   }
 }
 
-export const readBacklog: Measure = {
-  name: 'read-backlog',
-  title: 'Read a backlog of a million records of 200 bytes',
-  unit: 'records/s',
-  better: 'higher',
-  rounds: 5,
-  subjects: [
-    subject('stock kafkajs, eachBatch', kafkajs),
+/** All subjects read the one topic that `fill` makes. */
+function backlogMeasure(
+  name: string,
+  title: string,
+  fill: (bench: Bench) => Promise<Filled>,
+  missingForKafkajs?: () => string | undefined,
+): Measure {
+  const subject = (row: string, open: (bench: Bench, filled: Filled) => Promise<Reader>): Subject => ({
+    name: row,
+    missing: missingJava,
+    async open(bench) {
+      const filled = await oncePerRun(bench, `${name} ${bench.brokers.join()}`, () => fill(bench))
+      const reader = await open(bench, filled)
+      return {
+        async round() {
+          const { bytes, ms } = await reader.pass()
+          check('The number of bytes read', bytes, filled.records * valueBytes)
+          return [(filled.records / ms) * 1_000]
+        },
+        close: async () => void (await reader.close()),
+      }
+    },
+  })
+  const rivalSubject = (reader: NodeReader, missing?: () => string | undefined): Subject => ({
+    ...subject(reader.name, (bench, filled) => rival(reader, bench, filled)),
+    missing: () => missingJava() ?? missing?.() ?? reader.missing(),
+  })
+  const subjects = [
+    rivalSubject(kafkajsReader, missingForKafkajs),
+    rivalSubject(platformaticReader),
+    rivalSubject(confluentReader),
     subject('Java client, read_committed', java),
     { ...subject('mandate', mandate), usesLibrary: true },
-  ].map((one) => ({ ...one, missing: missingJava })),
+  ]
+  return { name, title, unit: 'records/s', better: 'higher', warmUpRounds: 2, rounds: 5, subjects }
 }
+
+async function largeBatches(bench: Bench): Promise<Filled> {
+  const records = shrunk(bench, 1_000_000)
+  const { topic } = await makeBacklog(bench.brokers, { partitions: 1, records, bytes: valueBytes })
+  return { topic, records }
+}
+
+async function smallBatches(bench: Bench, codec: string): Promise<Filled> {
+  const { topic } = await placeOn(bench.brokers)
+  const records = 2 * shrunk(bench, 50_000)
+  const setup = { bootstrap: bench.brokers.join(), topic, records, bytes: valueBytes, codec }
+  await runJava('tools/bench/SmallBatchWriter', setup)
+  return { topic, records }
+}
+
+const missingZstd = (): string | undefined => ('zstdDecompress' in zlib ? undefined : 'Node.js 22.15 or newer')
+
+export const backlogMeasures: readonly Measure[] = [
+  backlogMeasure('read-backlog', 'Read a backlog of a million records of 200 bytes', largeBatches),
+  ...['gzip', 'snappy', 'lz4', 'zstd'].map((codec) =>
+    backlogMeasure(
+      `read-small-${codec}`,
+      `Read a backlog of 100,000 records of 200 bytes, 2 in each batch, ${codec}`,
+      (bench) => smallBatches(bench, codec),
+      codec === 'zstd' ? missingZstd : undefined,
+    ),
+  ),
+]
 
 const header = 'mandate-role'
 const transactionRecords = 1_000
 
-interface Stamped {
-  readonly topic: string
-  readonly records: number
+interface Stamped extends Filled {
   /** Of all keys, values and values of `header`. */
   readonly bytes: number
 }
@@ -141,7 +167,7 @@ async function writeStamped(bench: Bench): Promise<Stamped> {
   const { topic, transactionalId: role } = await placeOn(bench.brokers)
   await using client = new CoordinationClient({ kafka: kafkaAt(bench.brokers) })
   const leadership = await client.acquire(role)
-  const value = Buffer.alloc(shape.bytes, 'x')
+  const value = Buffer.alloc(valueBytes, 'x')
   const stamped = { topic, records: 0, bytes: 0 }
   for (let left = shrunk(bench, 500); left > 0; left--) {
     const keys = Array.from({ length: transactionRecords }, () => `customer-${stamped.records++}`)
@@ -194,9 +220,7 @@ export const readHeaders: Measure = {
   rounds: 9,
   subjects: [
     {
-      ...stampedSubject('Java client, read_committed', (bench, stamped) =>
-        java(bench, stamped.topic, { ...stamped, header }),
-      ),
+      ...stampedSubject('Java client, read_committed', (bench, stamped) => java(bench, { ...stamped, header })),
       missing: missingJava,
     },
     { ...stampedSubject('mandate', mandateWithHeaders), usesLibrary: true },

@@ -3,9 +3,11 @@
  *
  * The library decides itself how many waiting writes share a transaction. The other clients put all records that are in flight into one.
  */
+import { AsyncResource } from 'node:async_hooks'
 import { randomBytes } from 'node:crypto'
 import type { RetryOptions } from 'kafkajs'
-import type { GuardedMessage } from '../../src/index.js'
+import { deferred } from '../../src/base/deferred.js'
+import type { CoordinationClient, GuardedMessage, Leadership } from '../../src/index.js'
 import { startMeasuredJava } from '../../test/support/java.js'
 import { kafkaAt } from '../../test/support/kafkajs.js'
 import { brokersAvailability } from '../brokers/requirements.js'
@@ -42,7 +44,7 @@ const placeFor = (brokers: Bench['brokers'], { isKeyed }: Load): Promise<Place> 
   placeOn(brokers, isKeyed ? keyedPartitions : undefined)
 
 /** Repeats a transaction, one after the other. */
-function repeating(transact: () => Promise<unknown>): Writer {
+export function repeating(transact: () => Promise<unknown>): Writer {
   return async (ms) => {
     const times: number[] = []
     const end = performance.now() + ms
@@ -57,7 +59,7 @@ function repeating(transact: () => Promise<unknown>): Writer {
 }
 
 /** A warm subject whose transactions hold all records in flight. Its samples are times of single writes, else records per second. */
-async function inTransactions(load: Load, write: Writer, close: () => Promise<void>): Promise<OpenSubject> {
+export async function inTransactions(load: Load, write: Writer, close: () => Promise<void>): Promise<OpenSubject> {
   await write(warmUpMs)
   return {
     async round() {
@@ -100,6 +102,28 @@ async function kBOfWrite(write: () => Promise<unknown>, writes: number, inFlight
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0)
 const rate = (records: number, ms: number): number => (records / ms) * 1_000
 
+/** Runs the subject in the asynchronous context of `lead`'s function, as a user's code runs. Its `close` closes the client. */
+async function whileLeading(
+  client: CoordinationClient,
+  role: string,
+  open: (leadership: Leadership, close: () => Promise<void>) => Promise<OpenSubject>,
+): Promise<OpenSubject> {
+  const [opened, closing] = [deferred<OpenSubject>(), deferred<void>()]
+  const close = async (): Promise<void> => {
+    closing.resolve()
+    await led
+    await client.close()
+  }
+  const led = client.lead(role, async (leadership) => {
+    const { round } = await open(leadership, close)
+    opened.resolve({ round: AsyncResource.bind(round), close })
+    await closing.promise
+    await leadership.resign()
+  })
+  led.catch(opened.reject)
+  return await opened.promise
+}
+
 function mandate(load: Load, variant?: 'stampRecords: false' | 'one send with all records'): Subject {
   return {
     name: variant === undefined ? 'mandate' : `mandate, ${variant}`,
@@ -111,15 +135,15 @@ function mandate(load: Load, variant?: 'stampRecords: false' | 'one send with al
         kafka: kafkaAt(brokers),
         stampRecords: variant !== 'stampRecords: false',
       })
-      const leadership = await client.acquire(role)
       const message = { value: randomBytes(load.bytes) }
       const isOneSend = variant === 'one send with all records'
       const messages = Array.from({ length: isOneSend ? load.inFlight : 1 }, () => message)
       let round = 0
       const keyed = (): GuardedMessage[] => [{ key: keys[round++ % keys.length], value: message.value }]
-      const write = (): Promise<unknown> => leadership.send({ topic, messages: load.isKeyed ? keyed() : messages })
-      const close = (): Promise<void> => client.close()
-      return await (isOneSend ? inTransactions(load, repeating(write), close) : inSingleWrites(load, write, close))
+      return await whileLeading(client, role, (leadership, close) => {
+        const write = (): Promise<unknown> => leadership.send({ topic, messages: load.isKeyed ? keyed() : messages })
+        return isOneSend ? inTransactions(load, repeating(write), close) : inSingleWrites(load, write, close)
+      })
     },
   }
 }

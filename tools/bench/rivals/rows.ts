@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { timesOfRound } from '../latency.js'
 import type { Measure, Subject } from '../measure.js'
 import { inSingleWrites, type Load } from '../writes.js'
+import { nodeWriters } from './node-writers.js'
 import type { RivalName } from './rivals.js'
 import { freshRole, subjectsOf } from './subjects.js'
 
@@ -51,7 +52,7 @@ const handOver = subjectsOf(['etcd', 'zookeeper', 'postgresql', 'redlock', 'redi
 const writers: readonly RivalName[] = ['etcd', 'zookeeper', 'postgresql', 'redlock']
 
 function writes(load: Load): readonly Subject[] {
-  return subjectsOf(writers, async (members) => {
+  const stores = subjectsOf(writers, async (members) => {
     const member = await members.open('first')
     const term = await member.campaign(freshRole())
     const value = randomBytes(load.bytes)
@@ -61,6 +62,7 @@ function writes(load: Load): readonly Subject[] {
       () => member.close(),
     )
   })
+  return [...nodeWriters(load), ...stores]
 }
 
 /** By the name of the measure. */

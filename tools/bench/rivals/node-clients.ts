@@ -1,0 +1,79 @@
+/** The Kafka clients for Node.js that are not among the project's own packages. */
+import { missingPackages, requireRival } from './packages.js'
+
+/** The root's type check runs without these packages, so here are the parts that the benchmark uses. */
+export interface Platformatic {
+  Producer: new (
+    options: object,
+  ) => {
+    beginTransaction(): Promise<{ send(options: object): Promise<unknown>; commit(): Promise<void> }>
+    close(): Promise<void>
+  }
+  Consumer: new (
+    options: object,
+  ) => {
+    findGroupCoordinator(): Promise<number>
+    consume(options: object): Promise<AsyncIterable<{ readonly messages: readonly Valued[] }>>
+    close(force: boolean): Promise<void>
+  }
+}
+
+export interface Valued {
+  readonly value: Buffer | null
+}
+
+type Done<T = unknown> = (error: Error | null | undefined, result: T) => void
+
+interface ConfluentClient {
+  connect(options: object, done: Done): void
+  disconnect(done: Done): void
+}
+
+/** The API with callbacks. The one with promises lies on top of it, and cannot assign partitions. */
+export interface Confluent {
+  Producer: new (
+    config: object,
+  ) => ConfluentClient & {
+    initTransactions(timeoutMs: number, done: Done): void
+    beginTransaction(done: Done): void
+    produce(topic: string, partition: null, value: Buffer): void
+    commitTransaction(timeoutMs: number, done: Done): void
+  }
+  KafkaConsumer: new (
+    config: object,
+  ) => ConfluentClient & {
+    assign(partitions: readonly object[]): void
+    consume(count: number, done: Done<readonly Valued[]>): void
+  }
+}
+
+export interface NodeClient<Api> {
+  readonly name: string
+  missing(): string | undefined
+  load(): Api
+}
+
+function nodeClient<Api>(name: string, need: string): NodeClient<Api> {
+  const load = (): Api => requireRival(name)
+  const unloadable = (): string | undefined => {
+    try {
+      load()
+      return undefined
+    } catch (error) {
+      return `${need} (${String(error).split('\n')[0]})`
+    }
+  }
+  return { name, load, missing: () => missingPackages() ?? unloadable() }
+}
+
+export const platformatic: NodeClient<Platformatic> = nodeClient('@platformatic/kafka', 'Node.js 24.6 or newer')
+
+export const confluent: NodeClient<Confluent> = nodeClient(
+  '@confluentinc/kafka-javascript',
+  'its addon for this Node.js; see "Other Kafka clients" in tools/bench/README.md',
+)
+
+/** A call of Confluent's client as a promise. */
+export function called<T>(call: (done: Done<T>) => void): Promise<T> {
+  return new Promise((resolve, reject) => call((error, result) => (error ? reject(error) : resolve(result))))
+}
