@@ -135,9 +135,9 @@ const ofFleets: Readonly<Record<string, GaugeDefinition<FleetStats>>> = {
 }
 
 export function registerGauges(registry: AnyRegistry, sources: ReadonlyMap<unknown, GaugeSource>): void {
-  for (const gauge of Object.entries(ofRoles))
-    register(registry, gauge, 'role', () => [...sources.values()].flatMap((source) => source.roles()))
-  const fleets: GaugeSource['fleets'] = () => [...sources.values()].flatMap((source) => source.fleets())
+  const roles = oncePerScrape(() => [...sources.values()].flatMap((source) => source.roles()))
+  const fleets = oncePerScrape(() => [...sources.values()].flatMap((source) => source.fleets()))
+  for (const gauge of Object.entries(ofRoles)) register(registry, gauge, 'role', roles)
   for (const gauge of Object.entries(ofFleets)) register(registry, gauge, 'fleet', fleets)
   registerNames(registry, fleets, {
     name: 'mandate_fleet_stuck_entity',
@@ -149,6 +149,20 @@ export function registerGauges(registry: AnyRegistry, sources: ReadonlyMap<unkno
     help: 'The due messages of the ten fullest paused entities, from half of the bound at which feeds stop.',
     read: ({ crowding }) => crowding.map(({ entity, due }) => [entity, due]),
   })
+}
+
+/** prom-client tells nobody when a scrape begins. But it asks all gauges before it awaits any. */
+function oncePerScrape<Item>(collect: () => readonly Item[]): () => readonly Item[] {
+  let items: readonly Item[] | undefined
+  return () => {
+    if (items !== undefined) return items
+    // Not `queueMicrotask`, which fake timers may hold back.
+    void Promise.resolve().then(() => {
+      items = undefined
+    })
+    items = collect()
+    return items
+  }
 }
 
 interface NamingGauge {

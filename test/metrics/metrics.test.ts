@@ -1,6 +1,6 @@
 /** The page of a real prom-client registry, for whole clients on the cluster in memory. */
 import { Gauge, type OpenMetricsContentType, Registry, register } from 'prom-client'
-import { beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test, vi } from 'vitest'
 import type { ClientOptions, CoordinationClient } from '../../src/index.js'
 import { collectMetrics, type MetricsOptions } from '../../src/metrics/index.js'
 import { debit, joined, outcomes, overwrite, wallet } from '../fleet/durable/wallets.js'
@@ -30,6 +30,17 @@ function member(memberId: string, options: Partial<MetricsOptions> = {}, kafka: 
   collectMetrics({ client, registry, ...options })
   return client
 }
+
+test('a scrape collects the roles once for all gauges, and the next one collects them again', async () => {
+  const client = member('a')
+  const leadership = await clock.settle(client.acquire('r'))
+  const health = vi.spyOn(client, 'health')
+  expect(await scrape(registry)).toMatchObject({ 'mandate_held{role="r"}': 1, 'mandate_healthy{role="r"}': 1 })
+  expect(health).toHaveBeenCalledTimes(1)
+  await clock.settle(leadership.resign())
+  expect(await registry.metrics()).not.toMatch(/^mandate_held/m)
+  expect(health).toHaveBeenCalledTimes(2)
+})
 
 describe('a role', () => {
   test('shows its leader, its standby and the hand-over between them', async () => {
