@@ -1,11 +1,14 @@
 /** Results as a table and as JSON, and names that would steer a terminal. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { printable, printableJson, printableLines } from '../../src/cli/output/printable.js'
-import { tableText, versioned } from '../../src/cli/output/results.js'
+import { recordJson } from '../../src/cli/output/record-text.js'
+import { openOutput, tableText, versioned } from '../../src/cli/output/results.js'
 import { runsBlock } from '../../src/cli/output/runs-text.js'
+import * as standardOutput from '../../src/cli/output/standard-output.js'
 import { changeLine, localTime, rolesTable, statusBlock, unprovenNote } from '../../src/cli/output/status-text.js'
 import { withJson } from '../../src/format/json.js'
-import { FencingToken, type LeadershipStatus, parseMemberId, parseRole } from '../../src/index.js'
+import * as stamps from '../../src/format/stamp.js'
+import { FencingToken, type LeadershipStatus, parseMemberId, parseRole, type ReadMessage } from '../../src/index.js'
 import { statusOf } from './console/fake-client.js'
 
 /** Characters that clear the screen, ring, start a C1 sequence, reverse text, are invisible, begin a new line, and delete. */
@@ -118,4 +121,64 @@ test.each([
   onTestFinished(() => void vi.unstubAllEnvs())
   expect(localTime(Date.parse(text))).toBe(text)
   expect(localTime(2 ** 62)).toContain('ms since 1970')
+})
+
+describe('a long listing', () => {
+  const entries = Array.from({ length: 10_000 }, (_, index) => ({ index, text: 'x'.repeat(50) }))
+
+  function written(print: () => void): readonly string[] {
+    const write = vi.spyOn(standardOutput, 'writeOutput').mockImplementation(() => {})
+    onTestFinished(() => write.mockRestore())
+    print()
+    return write.mock.calls.map(([text]) => text)
+  }
+
+  test.each(['streamAll', 'print'])('of %s takes one write for each 64 kB', (method) => {
+    const output = openOutput('ndjson', 'ndjson')
+    const texts = written(() =>
+      method === 'print'
+        ? output.print({ document: {}, lines: entries, text: '' })
+        : output.streamAll(
+            entries,
+            (entry) => entry,
+            () => expect.unreachable(),
+          ),
+    )
+    expect(texts.join('')).toBe(entries.map((entry) => `${JSON.stringify({ schemaVersion: 1, ...entry })}\n`).join(''))
+    expect(texts.map(({ length }) => Math.floor(length / 1_024))).toEqual([...Array(14).fill(64), expect.any(Number)])
+  })
+
+  test('builds no JSON for a table, and prints no line for no entries', () => {
+    const output = openOutput('table', 'ndjson')
+    const texts = written(() => {
+      for (const some of [['a', 'b'], []]) output.streamAll(some, () => expect.unreachable(), String)
+    })
+    expect(texts).toEqual(['a\nb\n'])
+  })
+
+  const recordWith = (headers: ReadMessage['headers']) =>
+    recordJson({
+      topic: 't',
+      partition: 0,
+      message: { key: null, value: null, offset: '0', timestamp: '0', attributes: 0, headers },
+    })
+
+  test('parses a stamp only when it changes, also if its bytes are reused', () => {
+    const read = vi.spyOn(stamps, 'readStamp')
+    onTestFinished(() => read.mockRestore())
+    const term = Buffer.from('1')
+    const headers = { 'mandate-role': Buffer.from('r'), 'mandate-term': term, 'mandate-token': Buffer.from('1:1') }
+    const terms = [...'1112xx'].map((digit) => {
+      term.write(digit)
+      return recordWith(headers).term
+    })
+    expect([terms, read.mock.calls.length]).toEqual([['1', '1', '1', '2', null, null], 3])
+  })
+
+  test('keeps the header __proto__, and tells U+FFFD from bytes that are not UTF-8', () => {
+    const record = recordWith({ ['__proto__']: Buffer.from('\ufffd'), bad: Buffer.of(0xff), none: null })
+    expect(JSON.stringify([record.headers, record.headersBase64])).toBe(
+      '[{"__proto__":"\ufffd","none":null},{"bad":"/w=="}]',
+    )
+  })
 })

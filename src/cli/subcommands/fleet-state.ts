@@ -7,7 +7,7 @@ import { exitCodes, usageError } from '../exit-codes.js'
 import { cells } from '../output/fleet-text.js'
 import { printMessage } from '../output/print-message.js'
 import { printable } from '../output/printable.js'
-import { bytesJson, bytesText } from '../output/record-text.js'
+import { bytesText, withBytes } from '../output/record-text.js'
 import { openOutput, streamUntilUnread, tableText } from '../output/results.js'
 import { outputWritten } from '../output/standard-output.js'
 import { localTime } from '../output/status-text.js'
@@ -59,8 +59,7 @@ export async function listStates(fleet: string, flags: StateFlags): Promise<numb
   return await withSession(flags, fleetSession, ({ client }) =>
     streamUntilUnread(
       (signal) => recordsOf(client, fleet, flags, signal),
-      (record) =>
-        output.stream(stateJson(fleet, record), `${printable(record.entity)}\t${bytesText(record.message.value)}`),
+      (records) => output.streamAll(records, (record) => stateJson(fleet, record), stateLine),
     ),
   )
 }
@@ -70,29 +69,33 @@ async function* recordsOf(
   fleet: string,
   { prefix, timeoutMs }: StateFlags,
   signal: AbortSignal,
-): AsyncIterable<EntityRecord> {
+): AsyncIterable<readonly EntityRecord[]> {
   for await (const records of storedRecords(internalsOf(client), fleet, { prefix, timeoutMs, signal })) {
-    yield* records
+    yield records
     // Node.js buffers without a bound what a slow reader of a pipe has not taken.
     await outputWritten()
   }
 }
 
+function stateLine({ entity, message }: EntityRecord): string {
+  return `${printable(entity)}\t${bytesText(message.value)}`
+}
+
 function stateJson(fleet: string, { entity, topic, partition, message }: EntityRecord) {
   const ids = headerFactsOf(message)
-  return {
+  const fields = {
     fleet,
     entity,
     topic,
     partition,
     offset: message.offset,
     timestamp: Number(message.timestamp),
-    term: stampOf(message)?.term ?? null,
+    term: stampOf(message)?.term.toString() ?? null,
     idRecords: ids?.records ?? null,
     headerIds: ids?.inHeader ?? null,
     ...(ids !== undefined && ids.shape > 0 && { shape: ids.shape }),
     digest: ids === undefined ? null : stateDigest({ encoded: message.value, shape: ids.shape }, 'hex'),
-    // The state stays text, because JSON readers round 64-bit numbers.
-    ...bytesJson('state', message.value),
   }
+  // The state stays text, because JSON readers round 64-bit numbers.
+  return withBytes(fields, 'state', message.value)
 }
