@@ -16,7 +16,6 @@ export const maxInt16: number = 2 ** 15 - 1
 const encoder = new TextEncoder()
 // A byte order mark is part of a name, so it is kept (`ignoreBOM`); TextDecoder drops it by default.
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
-const loneSurrogate = /\p{Surrogate}/u
 /**
  * V8 keeps an array of up to so many bytes on its heap until somebody asks for its `buffer`, as `TextEncoder` and
  * `DataView` do. Such an array is many times cheaper, so short names and rows are written and read without these
@@ -27,7 +26,8 @@ const scratch = new DataView(new ArrayBuffer(8))
 
 /** Whether `text` has an encoding in UTF-8, which a lone surrogate has not. */
 export function isWellFormed(text: string): boolean {
-  return !loneSurrogate.test(text)
+  // Node.js 20 has the method, but the types of ES2023 lack it.
+  return (text as string & { isWellFormed(): boolean }).isWellFormed()
 }
 
 /** `text` in UTF-8. A lone surrogate turns into U+FFFD: ask `isWellFormed` first. */

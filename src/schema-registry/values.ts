@@ -67,8 +67,8 @@ export function unframe(given: Uint8Array, source: RecordSource | undefined): Fr
   throw refusal(`does not begin with a zero byte and a schema id: ${reason}`)
 }
 
-function bufferOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer {
-  return Buffer.from(buffer, byteOffset, byteLength)
+function bufferOf(bytes: ArrayBufferView): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
 function idAtStart(bytes: Buffer): number | undefined {

@@ -1,5 +1,5 @@
 /** What a writer's types and fields are called once the reader's aliases are applied, as in Java's `applyAliases`. */
-import { type AvroType, avroKind, storedType } from './avsc.js'
+import { type AvroType, avroKind, partsOf, storedType } from './avsc.js'
 
 export class AvroAliases {
   readonly #types = new Map<string, string>()
@@ -50,8 +50,4 @@ export class AvroAliases {
     }
     for (const part of partsOf(type)) this.#collect(part)
   }
-}
-
-function partsOf({ fields, types, itemsType, valuesType }: AvroType): readonly AvroType[] {
-  return fields?.map(({ type }) => type) ?? types ?? [itemsType ?? valuesType ?? []].flat()
 }

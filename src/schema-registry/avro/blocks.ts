@@ -1,4 +1,5 @@
 /** Reads Avro's arrays and maps. The counts are believed, so `checkLengths` comes first. */
+import { setOwn } from '../schemas.js'
 import type { Tap } from './avsc.js'
 
 export function readArray<Item>(tap: Tap, readItem: (index: number) => Item): Item[] {
@@ -11,14 +12,12 @@ export function readArray<Item>(tap: Tap, readItem: (index: number) => Item): It
   return all
 }
 
-/** avsc assigns each key, so that `__proto__` is lost or becomes the prototype. Here it is a key like any other. */
+/** avsc assigns each key, so that `__proto__` is lost or becomes the prototype. */
 export function readMap(tap: Tap, readValue: (key: string) => unknown): object {
   const map: Record<string, unknown> = {}
   readArray(tap, () => {
     const key = tap.readString()
-    const value = readValue(key)
-    if (key !== '__proto__') map[key] = value
-    else Object.defineProperty(map, key, { value, enumerable: true, writable: true, configurable: true })
+    setOwn(map, key, readValue(key))
   })
   return map
 }

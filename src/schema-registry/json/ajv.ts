@@ -15,6 +15,8 @@ export type Validate = (value: unknown) => readonly AjvError[] | undefined
 export interface CompiledJson {
   readonly read: Validate
   readonly write: Validate
+  /** Whether validating may change the value, as Ajv's `useDefaults` and a user's keywords do. */
+  readonly mayChangeValues?: boolean
 }
 
 interface AjvValidate {

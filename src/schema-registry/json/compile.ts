@@ -16,6 +16,8 @@ interface JsonOptions {
 /** Registries take keywords, formats and drafts that Ajv does not know, and have checked the schema already. */
 const lenient = { strict: false, validateSchema: false, logger: false } as const
 
+const changingOptions = ['ajvInstance', 'keywords', 'useDefaults', 'coerceTypes', 'removeAdditional']
+
 /**
  * `files` are `main` and all that it refers to. A user's Ajv has its own draft and keywords, so only patterns are
  * rewritten for it.
@@ -27,14 +29,15 @@ export async function compileJson(
 ): Promise<CompiledJson> {
   const root: unknown = JSON.parse(main.text)
   const ajv = options.ajvInstance ?? (await newAjv(options))
-  const compileFor = (use: keyof CompiledJson): Validate =>
+  const compileFor = (use: 'read' | 'write'): Validate =>
     compileWith(ajv, main, (schema) =>
       withJavaScriptPatterns(options.ajvInstance ? schema : asDraft7(schema, root, use)),
     )
   const read = compileFor('read')
   const isOneCheck = options.ajvInstance !== undefined || Object(root).$schema !== undefined
   const compiled = { read, write: isOneCheck ? read : compileFor('write') }
-  return ajv.getKeyword('unevaluatedProperties') ? compiled : withUnevaluated(compiled, main, files)
+  const complete = ajv.getKeyword('unevaluatedProperties') ? compiled : withUnevaluated(compiled, main, files)
+  return { ...complete, mayChangeValues: changingOptions.some((name) => Reflect.get(options, name)) }
 }
 
 function compileWith(ajv: Ajv, main: SchemaFile, prepare: (schema: unknown) => unknown): Validate {

@@ -2,19 +2,25 @@
  * Remembers which shapes of value have come back unchanged from a Protobuf type, so that most values need no decoding.
  *
  * A shape is the keys of each object in their order, and the kind of each scalar. Every field type that holds one
- * scalar of a kind holds all of that kind. What fits no kind, or no longer fits into the memory, is decoded each time.
+ * scalar of a kind holds all of that kind.
+ * A map treats all its entries alike, so its shape is the kinds of its keys and of its values. What fits no kind, or no
+ * longer fits into the memory, is decoded each time.
  */
 import { isWellFormed } from '../../format/bytes.js'
 import { isDate } from '../schemas.js'
 import { hasOwnFields, isBytes } from './changes.js'
 
-/** Bounds the memory, because a map with ever new keys has ever new shapes. */
+/** Bounds the memory, because optional fields give ever new shapes. */
 const maxSteps = 2_000
 const maxDepth = 64
 const maxTexts = 32
 const maxTextLength = 100
 /** A field that gives this text back holds any text, because no enum, integer or base64 is spelled like it. */
 const anyText = 'é ?'
+/** The same for the key of a map. `compare` takes no key with a leading digit for a field. */
+const anyKey = '0é ?'
+/** A place with more keys than this is tried as a map. */
+const maxFieldKeys = 64
 
 /** The kinds of value that have come back unchanged at one place of a shape. */
 class Place {
@@ -25,6 +31,13 @@ class Place {
   items: Place | undefined
   /** The step before the first key, by the object's `variantOf`. */
   readonly objects = new Map<unknown, Step>()
+  /** How many steps the objects here have added. */
+  steps = 0
+  /** Undefined until `anyKey` was tried. If it failed, only `integerKeys` are proved. */
+  takesAnyKey: boolean | undefined
+  readonly integerKeys = new Set<unknown>()
+  /** The values of a map. */
+  entries: Place | undefined
 }
 
 /** One key of an object, after the keys before it. */
@@ -36,14 +49,17 @@ class Step {
 
 type Fields = Record<string, unknown>
 
+/** With `keepsAllKeys`, an unknown field fails even if the codec may drop it. */
+type Survives = (value: unknown, keepsAllKeys?: boolean) => boolean
+
 export class Proofs {
   readonly #root = new Place()
-  readonly #survives: (value: unknown) => boolean
+  readonly #survives: Survives
   #steps = 0
-  /** Whether the running `add` may still spend a round trip on `anyText`. */
+  /** Whether the running `add` may still spend a round trip on `anyText` or `anyKey`. */
   #mayTry = false
 
-  constructor(survives: (value: unknown) => boolean) {
+  constructor(survives: Survives) {
     this.#survives = survives
   }
 
@@ -67,7 +83,7 @@ export class Proofs {
       const items = place.items ?? new Place()
       place.items = items
       for (const [index, item] of value.entries()) this.#add(items, item, (part) => wholeWith(value.with(index, part)))
-    } else if (hasOwnFields(value)) this.#addFields(place, value, wholeWith)
+    } else if (hasOwnFields(value)) this.#addObject(place, value, wholeWith)
     else {
       const kind = scalarKindOf(value)
       if (kind !== undefined) place.kinds.add(kind)
@@ -83,9 +99,34 @@ export class Proofs {
       place.texts.add(text)
   }
 
+  #addObject(place: Place, fields: Fields, wholeWith: (part: unknown) => unknown): void {
+    const keys = Object.keys(fields)
+    const hasIntegerKeys = keys.every((key) => integerKindOfKey(key) !== undefined)
+    if (!hasIntegerKeys && place.takesAnyKey === undefined && place.steps + keys.length > maxFieldKeys) {
+      if (!this.#mayTry) return
+      this.#mayTry = false
+      place.takesAnyKey = this.#survives(wholeWith({ [anyKey]: Object.values(fields)[0] }), true)
+    }
+    const isMap = keys.length > 0 && (hasIntegerKeys || (place.takesAnyKey && keys.every(isOrdinaryKey)))
+    if (isMap) this.#addEntries(place, fields, wholeWith)
+    else this.#addFields(place, fields, wholeWith)
+  }
+
+  #addEntries(place: Place, map: Fields, wholeWith: (part: unknown) => unknown): void {
+    if (place.entries === undefined && this.#steps++ >= maxSteps) return
+    const entries = place.entries ?? new Place()
+    place.entries = entries
+    for (const [key, value] of Object.entries(map)) {
+      const kind = integerKindOfKey(key)
+      if (kind !== undefined) place.integerKeys.add(kind)
+      this.#add(entries, value, (part) => wholeWith({ ...map, [key]: part }))
+    }
+  }
+
   #addFields(place: Place, fields: Fields, wholeWith: (part: unknown) => unknown): void {
     let step = this.#stepAt(place.objects, variantOf(fields))
     for (const key of Object.keys(fields)) {
+      if (!step?.next.has(key)) place.steps++
       step = step && this.#stepAt(step.next, key)
       if (step === undefined) return
       this.#add(step.place, fields[key], (part) =>
@@ -107,10 +148,7 @@ function endsWithin(value: unknown, depth: number): boolean {
 }
 
 function covers(place: Place, value: unknown): boolean {
-  if (typeof value === 'string') {
-    // A TextDecoder drops a leading byte order mark.
-    return place.takesAnyText ? value.charCodeAt(0) !== 0xfeff && isWellFormed(value) : place.texts.has(value)
-  }
+  if (typeof value === 'string') return place.takesAnyText ? isOrdinaryText(value) : place.texts.has(value)
   if (Array.isArray(value)) {
     const { items } = place
     if (items === undefined) return false
@@ -118,12 +156,35 @@ function covers(place: Place, value: unknown): boolean {
     return true
   }
   if (!hasOwnFields(value)) return place.kinds.has(scalarKindOf(value) ?? '')
+  const keys = Object.keys(value)
+  const { entries } = place
+  if (entries && keys.length > 0 && keys.every((key) => coversKey(place, key))) {
+    return keys.every((key) => covers(entries, value[key]))
+  }
   let step = place.objects.get(variantOf(value))
-  for (const key of Object.keys(value)) {
+  for (const key of keys) {
     step = step?.next.get(key)
     if (step === undefined || !covers(step.place, value[key])) return false
   }
   return step?.mayBeLast === true
+}
+
+function coversKey({ takesAnyKey, integerKeys }: Place, key: string): boolean {
+  return takesAnyKey ? isOrdinaryKey(key) : integerKeys.has(integerKindOfKey(key))
+}
+
+/** A TextDecoder drops a leading byte order mark. */
+function isOrdinaryText(text: string): boolean {
+  return text.charCodeAt(0) !== 0xfeff && isWellFormed(text)
+}
+
+/** A library may lose a key that each object inherits, or take one with `$` for its own. */
+function isOrdinaryKey(key: string): boolean {
+  return isOrdinaryText(key) && key[0] !== '$' && !(key in Object.prototype)
+}
+
+function integerKindOfKey(key: string): number | string | undefined {
+  return /^(?:0|-?[1-9]\d{0,14})$/.test(key) ? integerKindOf(Number(key)) : undefined
 }
 
 /** The property on which the meaning of the others depends: the case of a `oneof`, or the sign of a `Long`. */

@@ -41,7 +41,9 @@ export function protobufSchema(
     throw coordinationError('CONFIG', message, { option: 'protobuf' })
   }
   const prefix = indexBytes(indexesOf(name, protobuf, `Schema ${id} of '${subject}'`))
-  const proofs = new Proofs((value) => passes(() => unchangedBytes(type, value, dropsUnknownFields)))
+  const proofs = new Proofs((value, keepsAllKeys) =>
+    passes(() => unchangedBytes(type, value, dropsUnknownFields && !keepsAllKeys)),
+  )
   return {
     id,
     protobuf,

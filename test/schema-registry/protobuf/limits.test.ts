@@ -4,7 +4,7 @@ import { create, fromBinary, fromJson, type JsonValue, toBinary, toJson } from '
 import fc from 'fast-check'
 import protobuf from 'protobufjs'
 import { describe, expect, test, vi } from 'vitest'
-import type { CodecOptions, ProtobufOptions } from '../../../src/schema-registry/index.js'
+import type { CodecOptions, ProtobufOptions, ProtobufType } from '../../../src/schema-registry/index.js'
 import { outlineOf } from '../../../src/schema-registry/protobuf/outline.js'
 import { protobufSchema, untypedSchema } from '../../../src/schema-registry/protobuf/schema.js'
 import type { Schema } from '../../../src/schema-registry/schemas.js'
@@ -243,6 +243,40 @@ describe.each(libraries)('$library', ({ family, options }) => {
       expect(outcomeOf(() => refusing.encode(parent))).toBe('refused at children.0.parent')
       expect(outcomeOf(() => codec.encode(parent))).toEqual({ children: [{ int32: 1 }, { int32: 2 }, { int32: 3 }] })
     }
+  })
+
+  test('a map with ever new keys is not decoded, and a key or a value that it would change is still refused', async () => {
+    const type: ProtobufType<unknown> = Object(options.protobuf)
+    const decode = vi.fn((bytes: Uint8Array) => type.decode(bytes))
+    const codec = await codecOf({ messageName, protobuf: { encode: (value) => type.encode(value), decode } })
+    const blank = family === 'ts-proto' ? tsProto.All.create() : {}
+    const mapOf = (from: number, entry: (key: number) => readonly [string | number, unknown]): object =>
+      Object.fromEntries(Array.from({ length: 3_000 }, (_, index) => entry(from + index)))
+    const valueAt = (round: number, byName = {}, byNumber = {}): object => ({
+      ...blank,
+      byName: { ...mapOf(round * 3_000, (key) => [`k${key}`, 1_000]), ...byName },
+      byNumber: { ...mapOf(round * 3_000, (key) => [key, 'a']), ...byNumber },
+    })
+    for (let round = 0; round < 8; round++) codec.encode(valueAt(round))
+    decode.mockClear()
+    codec.encode(valueAt(8))
+    expect(decode).toHaveBeenCalledTimes(0)
+    const refused = [
+      valueAt(8, { k: -1 }),
+      valueAt(8, { '\ud800': 1_000 }),
+      valueAt(8, {}, { '-1': 'a' }),
+      valueAt(8, {}, { [2 ** 32]: 'a' }),
+      valueAt(8, {}, { k: 'a' }),
+    ]
+    for (const value of refused) expect(() => codec.encode(value)).toThrow(expect.objectContaining({ code: 'SCHEMA' }))
+  })
+
+  test('a message with many unknown fields that are dropped is not taken for a map', async () => {
+    const codec = await codecOf({ ...options, unknownFields: 'drop' })
+    const blank = family === 'ts-proto' ? tsProto.All.create() : {}
+    const unknown = Object.fromEntries(Array.from({ length: 100 }, (_, index) => [`k${index}`, -1]))
+    for (let round = 0; round < 8; round++) codec.encode({ ...blank, ...unknown })
+    expect(outcomeOf(() => codec.encode({ ...blank, uint64: -1 }))).toBe('refused at uint64')
   })
 
   test('the key __proto__ is kept or refused', async () => {
