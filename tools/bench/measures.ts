@@ -2,6 +2,7 @@
 import { ageMeasures } from './age.js'
 import { burstMeasures } from './burst/measures.js'
 import { callMeasures } from './calls/measures.js'
+import { codecMeasures } from './codecs.js'
 import { compressionMeasures } from './compression.js'
 import { recoveryMeasures } from './durable/recovery.js'
 import { updateMeasures } from './durable/updates.js'
@@ -12,6 +13,7 @@ import type { Measure } from './measure.js'
 import { messageMeasures } from './messages/measures.js'
 import { observingMeasures } from './observing.js'
 import { backlogMeasures, readHeaders } from './read-backlog.js'
+import { readCommand } from './read-command.js'
 import { rivalMeasures } from './rivals/measures.js'
 import { withRivals } from './rivals/rows.js'
 import { scaleMeasures } from './scale.js'
@@ -32,6 +34,8 @@ export const measures: readonly Measure[] = [
   ...callMeasures,
   ...backlogMeasures,
   readHeaders,
+  readCommand,
+  ...codecMeasures,
   copyDelay,
   rolesAtOnce,
   shardThroughput,
