@@ -32,7 +32,8 @@ const protoText = `syntax = "proto3"; message Shop { message Other {} message Or
   message Line { string article = 1; double price = 2; float tax = 3; }
   repeated Line lines = 1; string state = 2; bytes hash = 3; Order earlier = 4; int64 id = 5; } }`
 const protoType = { name: 'Shop.Order', type: protobuf.parse(protoText).root.lookupType('Shop.Order') }
-const proto = protobufSchema('orders', untypedSchema(5, outlineOf(protoText)), protoType)
+// The message has no `labels`, so it must drop them.
+const proto = protobufSchema('orders', untypedSchema(5, outlineOf(protoText)), protoType, true)
 
 const order = (lines: number, earlier: object | null = null): object => ({
   lines: Array(lines).fill({ article: 'größe', price: 9.5, tax: 0.25 }),
