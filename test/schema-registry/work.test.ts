@@ -79,9 +79,9 @@ describe('JSON Schema', () => {
     async (jsonBigInts) => {
       const codec = await codecOf({ type: 'object' }, 'JSON', { jsonBigInts })
       const [stringify, parse] = [spyOn(JSON, 'stringify'), spyOn(JSON, 'parse')]
-      const bytes = codec.encode({ a: null, b: {}, c: undefined, lines: [new Line()] })
+      const bytes = codec.encode({ a: null, b: {}, c: undefined, at: new Date(0), lines: [new Line()] })
       expect([stringify.mock.calls.length, parse.mock.calls.length]).toEqual([1, 0])
-      expect(bytes.toString('utf8', 5)).toBe('{"a":null,"b":{},"lines":[{"count":1}]}')
+      expect(bytes.toString('utf8', 5)).toBe('{"a":null,"b":{},"at":"1970-01-01T00:00:00.000Z","lines":[{"count":1}]}')
     },
   )
 
@@ -93,6 +93,12 @@ describe('JSON Schema', () => {
     expect(search).toHaveBeenCalledTimes(0)
     expect(await codec.decode(framed(1, Buffer.from('{"a":[-9007199254740992]}')))).toEqual({ a: [-(2n ** 53n)] })
     expect(search).toHaveBeenCalledTimes(1)
+  })
+
+  test('a bigint is told from texts that look like its marker', async () => {
+    const codec = await codecOf({}, 'JSON', { jsonBigInts: true })
+    const value = { 'bigint:1': 'bigint:2', quoted: '"bigint:3', longer: 'bigint:bigint:4', id: 2n ** 60n }
+    expect(await codec.decode(codec.encode(value))).toEqual(value)
   })
 
   test('a large integer is found at any depth', async () => {
@@ -111,8 +117,11 @@ describe('JSON Schema', () => {
     }
     fc.assert(
       fc.property(fc.anything({ ...kinds, withTypedArray: true, maxKeys: 3 }), (value) => {
-        const parsed = asParsed(value)
-        if (parsed !== notPlain) expect(withoutMinusZero(parsed)).toStrictEqual(JSON.parse(JSON.stringify(value)))
+        const parsed = asParsed(value, ['a', 'b'])
+        if (parsed === notPlain) return
+        const text = JSON.stringify(value)
+        expect(JSON.stringify(parsed)).toBe(text)
+        expect(withoutMinusZero(parsed)).toStrictEqual(JSON.parse(text))
       }),
       { numRuns: 2_000 },
     )

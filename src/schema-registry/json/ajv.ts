@@ -15,8 +15,11 @@ export type Validate = (value: unknown) => readonly AjvError[] | undefined
 export interface CompiledJson {
   readonly read: Validate
   readonly write: Validate
-  /** Whether validating may change the value, as Ajv's `useDefaults` and a user's keywords do. */
-  readonly mayChangeValues?: boolean
+  /**
+   * Each name that `write` may ask an object for. Undefined if `write` must get a copy of the value, because it may
+   * change it, as Ajv's `useDefaults` and a user's keywords do.
+   */
+  readonly askedNames?: readonly string[]
 }
 
 interface AjvValidate {

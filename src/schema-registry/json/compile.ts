@@ -37,7 +37,20 @@ export async function compileJson(
   const isOneCheck = options.ajvInstance !== undefined || Object(root).$schema !== undefined
   const compiled = { read, write: isOneCheck ? read : compileFor('write') }
   const complete = ajv.getKeyword('unevaluatedProperties') ? compiled : withUnevaluated(compiled, main, files)
-  return { ...complete, mayChangeValues: changingOptions.some((name) => Reflect.get(options, name)) }
+  if (changingOptions.some((name) => Reflect.get(options, name))) return complete
+  return { ...complete, askedNames: stringsIn(files) }
+}
+
+/** All keys and texts, whatever they mean. */
+function stringsIn(files: readonly SchemaFile[]): readonly string[] {
+  const strings = new Set<string>()
+  for (const { text } of files) {
+    JSON.parse(text, (key, value: unknown) => {
+      strings.add(key)
+      if (typeof value === 'string') strings.add(value)
+    })
+  }
+  return [...strings]
 }
 
 function compileWith(ajv: Ajv, main: SchemaFile, prepare: (schema: unknown) => unknown): Validate {
