@@ -53,25 +53,25 @@ export interface NodeClient<Api> {
   load(): Api
 }
 
-function nodeClient<Api>(name: string, need: string): NodeClient<Api> {
+function nodeClient<Api>(name: string, missing: (load: () => Api) => string | undefined): NodeClient<Api> {
   const load = (): Api => requireRival(name)
-  const unloadable = (): string | undefined => {
-    try {
-      load()
-      return undefined
-    } catch (error) {
-      return `${need} (${String(error).split('\n')[0]})`
-    }
-  }
-  return { name, load, missing: () => missingPackages() ?? unloadable() }
+  return { name, load, missing: () => missingPackages() ?? missing(load) }
 }
 
-export const platformatic: NodeClient<Platformatic> = nodeClient('@platformatic/kafka', 'Node.js 24.6 or newer')
-
-export const confluent: NodeClient<Confluent> = nodeClient(
-  '@confluentinc/kafka-javascript',
-  'its addon for this Node.js; see "Other Kafka clients" in tools/bench/README.md',
+/** It also loads on versions that it does not support. */
+export const platformatic: NodeClient<Platformatic> = nodeClient('@platformatic/kafka', () =>
+  Number.parseInt(process.versions.node, 10) >= 24 ? undefined : 'it needs Node.js 24',
 )
+
+export const confluent: NodeClient<Confluent> = nodeClient('@confluentinc/kafka-javascript', (load) => {
+  try {
+    load()
+    return undefined
+  } catch (error) {
+    const advice = 'see "Other Kafka clients" in tools/bench/README.md'
+    return `it needs its addon for this Node.js; ${advice} (${String(error).split('\n')[0]})`
+  }
+})
 
 /** A call of Confluent's client as a promise. */
 export function called<T>(call: (done: Done<T>) => void): Promise<T> {

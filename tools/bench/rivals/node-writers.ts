@@ -43,7 +43,8 @@ function confluentWriter(load: Load): Subject {
       const producer = new (confluent.load().Producer)({
         'bootstrap.servers': brokers.join(),
         'transactional.id': transactionalId,
-        'linger.ms': 0,
+        // The commit sends all records at once, so they share a batch.
+        'linger.ms': 100,
         'retry.backoff.ms': 1,
         'retry.backoff.max.ms': 1,
         'socket.nagle.disable': true,
