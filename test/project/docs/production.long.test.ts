@@ -44,7 +44,7 @@ interface Failure {
 const restMs = 35_000
 /** The guide's longest time until an alert fires. */
 const alertsMs = 180_000
-const [, ownRules = ''] = /^```yaml\n([^`]*)/m.exec(textOf(page)) ?? []
+const [, ownRules = ''] = /^```yaml\n(groups:\n[^`]*)/m.exec(textOf(page)) ?? []
 
 type Way = string | { readonly signal: NodeJS.Signals }
 
