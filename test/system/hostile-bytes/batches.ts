@@ -1,6 +1,7 @@
 /** Record batches with any content, also such as no producer writes. */
 import type { DecodedRecord } from '../../../src/kafka/requests/record-types.js'
-import { attributesAt, encodeBatch, encodedBatches, sealBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
+import { attributesAt } from '../../../src/kafka/wire/bytes/batch-header.js'
+import { encodeBatch, encodedBatches, sealBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { headerLength } from '../../../src/kafka/wire/bytes/record-buffer.js'
 
 export const codecNames = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'] as const

@@ -6,7 +6,8 @@
  */
 import zlib from 'node:zlib'
 import type { Compression, ProducedBatch } from '../../requests/record-types.js'
-import { attributesAt, encodeBatch, encodeUnsealed, sealBatch } from './record-batch.js'
+import { attributesAt } from './batch-header.js'
+import { encodeBatch, encodeUnsealed, sealBatch } from './record-batch.js'
 import { headerLength } from './record-buffer.js'
 
 interface Compressor {

@@ -5,6 +5,7 @@
  */
 
 import { shortestMarkerBytes } from '../../requests/record-types.js'
+import { attributesAt, compressionMask, controlBit, crcAt, magicAt } from './batch-header.js'
 import { crc32c } from './crc32c.js'
 import { MalformedError } from './reader.js'
 import { headerLength } from './record-buffer.js'
@@ -12,12 +13,7 @@ import { headerLength } from './record-buffer.js'
 export type Marker = 'commit' | 'abort'
 
 const lengthAt = 8
-const magicAt = 16
-const crcAt = 17
-const attributesAt = 21
 const producerIdAt = 43
-const controlBit = 0x20
-const compressionMask = 0x07
 const longestMarkerBytes = 96
 /** An offset delta of 0, and the zigzag varint of 4, which is the length of a marker's key. */
 const beforeKey = 0x0008

@@ -12,7 +12,6 @@ import { gunzipSync } from 'node:zlib'
 import { thrownMessage } from '../../../base/errors.js'
 import type {
   DecodedBatch,
-  DecodedRecord,
   Decoders,
   EncodedBatch,
   FetchedBatch,
@@ -21,6 +20,17 @@ import type {
   RecordParts,
   RecordSelection,
 } from '../../requests/record-types.js'
+import {
+  attributesAt,
+  checkedFrom,
+  compressionMask,
+  controlBit,
+  crcAt,
+  currentMagic,
+  logAppendTimeBit,
+  magicAt,
+  transactionalBit,
+} from './batch-header.js'
 import { crc32c } from './crc32c.js'
 import {
   type CountEntries,
@@ -36,22 +46,13 @@ import { markerAt, passMarkers, producerOf } from './marker.js'
 import { MalformedError, Reader } from './reader.js'
 import { bufferOf, headerLength } from './record-buffer.js'
 import { readRecordAt, readRecordContent, readRecordEnd, readRecordKey, readRecordWith } from './record-reading.js'
+import { decodeStored } from './stored-records.js'
 import { Writer } from './writer.js'
 
-export const attributesAt = 21
 const lengthAt = 8
 const offsetAndLength = 12
-const magicAt = 16
-const crcAt = 17
-const checkedFrom = 21
 const recordsAt = headerLength - checkedFrom
-const currentMagic = 2
-
-const compressionMask = 0x07
 const gzip = 1
-const logAppendTimeBit = 0x08
-const transactionalBit = 0x10
-const controlBit = 0x20
 /** gzip compresses up to a thousandfold, so the size limits of a Fetch do not limit its batches in memory. */
 const maxDecompressedAtOnce = 8 * 1024 * 1024
 
@@ -262,20 +263,14 @@ async function decompressBatch(
   }
 }
 
-function encodedBatch(
-  bytes: Buffer,
-  view: DataView,
-  at: number,
-  end: number,
-  decompressed: Decompressed,
-): EncodedBatch {
-  const own = Buffer.from(bytes.subarray(at, end))
-  const decode = (decoders?: Decoders): Promise<DecodedBatch> => decodeBatchRecords(own, decoders)
-  const hasHeader = own.length >= headerLength && own.readInt8(magicAt) === currentMagic
+function encodedBatch(bytes: Buffer, view: DataView, at: number, end: number, decompressed: Decompressed): WireBatch {
+  const stored = Buffer.from(new Uint8Array(view.buffer, view.byteOffset + at, end - at))
+  const decode = (decoders?: Decoders): Promise<DecodedBatch> => decodeStored([stored], decoders)
+  const hasHeader = end - at >= headerLength && view.getInt8(at + magicAt) === currentMagic
   const recordCount = hasHeader ? view.getInt32(at + 57) : 1
   const marker = markerAt(view, at, end)
-  if (!hasHeader || (marker === undefined && (own.readInt16BE(attributesAt) & controlBit) !== 0)) {
-    return { ...decodeBatch(bytes, view, at, end, decompressed), recordCount, bytes: own.length, decode }
+  if (!hasHeader || (marker === undefined && (view.getInt16(at + attributesAt) & controlBit) !== 0)) {
+    return { ...decodeBatch(bytes, view, at, end, decompressed), recordCount, bytes: end - at, stored, decode }
   }
   const baseOffset = view.getBigInt64(at)
   return {
@@ -284,73 +279,25 @@ function encodedBatch(
     recordCount,
     partitionLeaderEpoch: view.getInt32(at + 12),
     producerId: view.getBigInt64(at + 43),
-    transactional: (own.readInt16BE(attributesAt) & transactionalBit) !== 0,
+    transactional: (view.getInt16(at + attributesAt) & transactionalBit) !== 0,
     maxTimestamp: view.getBigInt64(at + 35),
     control: marker,
-    bytes: own.length,
+    bytes: end - at,
+    stored,
     decode,
+    decodeTogether,
   }
 }
 
-async function decodeBatchRecords(batch: Buffer, decoders: Decoders | undefined): Promise<DecodedBatch> {
-  const magic = batch.readInt8(magicAt)
-  if (magic !== currentMagic) throw new MalformedError(`it has message format ${magic}; only format 2 is supported`)
-  if (batch.readUInt32BE(crcAt) !== crc32c(batch.subarray(checkedFrom)))
-    throw new MalformedError('its checksum is wrong')
-  const count = batch.readInt32BE(57)
-  if (count === 0) return { records: [].values(), bytes: 0 }
-  const countEntries = entryCounter(batch.length)
-  countEntries(count)
-  const decompressed = await decompress(
-    batch.readInt16BE(attributesAt) & compressionMask,
-    batch.subarray(headerLength),
+interface WireBatch extends EncodedBatch {
+  readonly stored: Buffer
+}
+
+function decodeTogether(batches: readonly EncodedBatch[], decoders?: Decoders): Promise<DecodedBatch> {
+  return decodeStored(
+    batches.map((batch) => (batch as WireBatch).stored),
     decoders,
   )
-  return { records: new RecordIterator(batch, decompressed, count, countEntries), bytes: decompressed.length }
-}
-
-/** Not a generator: one that has thrown says `done` afterwards, and its reader would skip the rest of the batch. */
-class RecordIterator implements IterableIterator<DecodedRecord> {
-  readonly #reader: Reader
-  readonly #countEntries: CountEntries
-  readonly #baseOffset: bigint
-  readonly #baseTimestamp: bigint
-  readonly #appendTime: bigint | undefined
-  #remaining: number
-  #failure: unknown
-
-  constructor(batch: Buffer, decompressed: Buffer, count: number, countEntries: CountEntries) {
-    this.#reader = new Reader(decompressed)
-    this.#countEntries = countEntries
-    this.#baseOffset = batch.readBigInt64BE(0)
-    this.#baseTimestamp = batch.readBigInt64BE(27)
-    this.#appendTime = (batch.readInt16BE(attributesAt) & logAppendTimeBit) === 0 ? undefined : batch.readBigInt64BE(35)
-    this.#remaining = count
-  }
-
-  [Symbol.iterator](): this {
-    return this
-  }
-
-  next(): IteratorResult<DecodedRecord, undefined> {
-    if (this.#failure !== undefined) throw this.#failure
-    const reader = this.#reader
-    if (this.#remaining <= 0) {
-      reader.expectEnd()
-      return { done: true, value: undefined }
-    }
-    this.#remaining -= 1
-    try {
-      const end = readRecordEnd(reader)
-      const delta = reader.varlong()
-      const timestamp = this.#appendTime ?? this.#baseTimestamp + delta
-      const { offset, key, value, headers } = readRecordContent(reader, this.#baseOffset, end, this.#countEntries)
-      return { done: false, value: { offset, key, value, headers, timestamp } }
-    } catch (error) {
-      this.#failure = error
-      throw error
-    }
-  }
 }
 
 /** A message of the formats before magic 2: its offset is known, and nothing else is read. */

@@ -1,4 +1,4 @@
-/** Computes from their headers how large lz4 frames can get. The package for this codec has no limit of its own. */
+/** Reads the headers of lz4 frames, because the package for this codec has no limit and reads only one frame. */
 import { MalformedError, Reader } from './reader.js'
 
 const lz4Magic = 0x184d2204
@@ -25,6 +25,24 @@ export function lz4Bound(bytes: Buffer): number {
   return maxBytes
 }
 
+/** The magic number, the flags, the size of blocks, and a checksum of the last two. */
+const plainHeaderLength = 7
+const endMarkLength = 4
+
+/** One frame with the blocks of all. Throws unless all have one header, which says nothing about their content. */
+export function joinedLz4(frames: readonly Buffer[]): Buffer {
+  const [first = Buffer.alloc(0)] = frames
+  const header = [...first.subarray(0, plainHeaderLength)]
+  if ((first.readUInt8(4) & (lz4Flag.dictionary | lz4Flag.checksum | lz4Flag.contentSize)) !== 0)
+    throw new MalformedError('its LZ4 frame cannot be joined with others')
+  const blocks = frames.map((frame) => {
+    if (header.every((byte, at) => frame[at] === byte) && frame.readUInt32LE(frame.length - endMarkLength) === 0)
+      return frame.subarray(plainHeaderLength, -endMarkLength)
+    throw new MalformedError('its LZ4 frames differ')
+  })
+  return Buffer.concat([Buffer.from(header), ...blocks, Buffer.alloc(endMarkLength)])
+}
+
 /** Yields a reader behind the magic number of each frame. The caller reads the frame to its end. */
 function* frames(bytes: Buffer): Generator<Reader> {
   const reader = new Reader(bytes)
@@ -37,5 +55,5 @@ function* frames(bytes: Buffer): Generator<Reader> {
 }
 
 function littleEndian(reader: Reader, length: number): number {
-  return reader.view(length).reduceRight((value, byte) => value * 256 + byte, 0)
+  return reader.view(length).readUIntLE(0, length)
 }
