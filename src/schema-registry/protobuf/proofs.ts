@@ -49,8 +49,8 @@ class Step {
 
 type Fields = Record<string, unknown>
 
-/** With `keepsAllKeys`, an unknown field fails even if the codec may drop it. */
-type Survives = (value: unknown, keepsAllKeys?: boolean) => boolean
+/** `key` must show in the bytes. A message may pass over a key without a complaint, but only a map writes it. */
+type Survives = (value: unknown, key?: string) => boolean
 
 export class Proofs {
   readonly #root = new Place()
@@ -105,7 +105,8 @@ export class Proofs {
     if (!hasIntegerKeys && place.takesAnyKey === undefined && place.steps + keys.length > maxFieldKeys) {
       if (!this.#mayTry) return
       this.#mayTry = false
-      place.takesAnyKey = this.#survives(wholeWith({ [anyKey]: Object.values(fields)[0] }), true)
+      const entry = { [anyKey]: Object.values(fields).find((field) => field !== undefined) }
+      place.takesAnyKey = this.#survives(wholeWith(entry), anyKey)
     }
     const isMap = keys.length > 0 && (hasIntegerKeys || (place.takesAnyKey && keys.every(isOrdinaryKey)))
     if (isMap) this.#addEntries(place, fields, wholeWith)

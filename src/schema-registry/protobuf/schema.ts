@@ -41,9 +41,13 @@ export function protobufSchema(
     throw coordinationError('CONFIG', message, { option: 'protobuf' })
   }
   const prefix = indexBytes(indexesOf(name, protobuf, `Schema ${id} of '${subject}'`))
-  const proofs = new Proofs((value, keepsAllKeys) =>
-    passes(() => unchangedBytes(type, value, dropsUnknownFields && !keepsAllKeys)),
-  )
+  const proofs = new Proofs((value, key = '') => {
+    try {
+      return Buffer.from(unchangedBytes(type, value, dropsUnknownFields)).includes(key)
+    } catch {
+      return false
+    }
+  })
   return {
     id,
     protobuf,

@@ -279,6 +279,18 @@ describe.each(libraries)('$library', ({ family, options }) => {
     expect(outcomeOf(() => codec.encode({ ...blank, uint64: -1 }))).toBe('refused at uint64')
   })
 
+  test('a message with many shapes whose first field is undefined is not taken for a map', async () => {
+    const codec = await codecOf(options)
+    const blank = family === 'ts-proto' ? tsProto.All.create() : {}
+    const names = ['int32', 'uint32', 'sint32', 'fixed32', 'sfixed32', 'float', 'double']
+    for (let subset = 0; subset < 2 ** names.length; subset++) {
+      const given = names.filter((_, bit) => subset & (1 << bit)).map((name) => [name, name === 'double' ? 0.5 : 7])
+      codec.encode({ at: undefined, ...Object.fromEntries(given), ...blank, ...Object.fromEntries(given) })
+    }
+    expect(outcomeOf(() => codec.encode({ ...blank, int33: 7 }))).toBe('refused at int33')
+    expect(outcomeOf(() => codec.encode({ ...blank, int32: 0.5 }))).toBe('refused at int32')
+  })
+
   test('the key __proto__ is kept or refused', async () => {
     const codec = await codecOf(options)
     const value = whole({ byName: JSON.parse('{"__proto__":1}') })
@@ -359,6 +371,21 @@ test('the `decode` of the user may give another form than `encode` takes', async
   })
   expect(outcomeOf(() => toObject.encode(reflected.decode(bytes)))).toEqual(json)
   expect(outcomeOf(() => toObject.encode({ uint64: -1 }))).toBe('refused at uint64')
+})
+
+test('a message is not taken for a map where `encode` does not take what `decode` gives', async () => {
+  const codec = await codecOf({
+    messageName,
+    protobuf: {
+      encode: (value: object) => ('bool' in value ? expect.unreachable() : reflected.encode(value)),
+      decode: (body) => ({ ...reflected.toObject(reflected.decode(body)), bool: false }),
+    },
+  })
+  const names = ['int32', 'uint32', 'sint32', 'fixed32', 'sfixed32', 'float', 'double']
+  for (let subset = 0; subset < 2 ** names.length; subset++) {
+    codec.encode(Object.fromEntries(names.filter((_, bit) => subset & (1 << bit)).map((name) => [name, 7])))
+  }
+  expect(outcomeOf(() => codec.encode({ int33: 7 }))).toBe('refused at int33')
 })
 
 test("an unknown field is told from one that the user's `decode` leaves out or spells differently", async () => {
