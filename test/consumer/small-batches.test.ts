@@ -129,6 +129,16 @@ test.each(['gzip', 'zstd'] as const)('batches of %s are decoded together', async
   expect([...(decoded?.records ?? [])]).toHaveLength(2_000)
 })
 
+test('a position within a run has the landmark of the batch that was read last', async () => {
+  const buffer = bufferOf(orders('gzip'))
+  const landmarks = []
+  for (const records of [1, 1, 3]) {
+    await buffer.take({ records, bytes: 2 ** 20 })
+    landmarks.push(buffer.position.landmark?.lastOffset)
+  }
+  expect(landmarks).toEqual([1n, 1n, 5n])
+})
+
 test('a decoder that stops after one frame still gives every record', async () => {
   const firstFrame = (bytes: Buffer) => bytes.subarray(9, 9 + (bytes.readUIntLE(6, 3) >> 3))
   const log = orders('zstd')
