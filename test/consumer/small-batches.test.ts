@@ -51,10 +51,10 @@ function logOf(written: readonly Written[]): Buffer[] {
   })
 }
 
-function bufferOf(log: readonly Buffer[], decoders?: Decoders): FetchBuffer {
+function bufferOf(log: readonly Buffer[], decoders?: Decoders, budget = new ReadBudget()): FetchBuffer {
   const source = { topic: 'in', partition: 0, signal: new AbortController().signal, reportStall: () => undefined }
   const start = { offset: 0n, leaderEpoch: -1, topicId: 'id' }
-  const buffer = new FetchBuffer(source, start, undefined, new ReadBudget(), () => undefined, decoders)
+  const buffer = new FetchBuffer(source, start, undefined, budget, () => undefined, decoders)
   const ends = { highWatermark: 9_999n, lastStableOffset: 9_999n, logStartOffset: 0n }
   const batches = encodedBatches(Buffer.concat(log))
   buffer.add({ partition: 0, errorCode: 0, ...ends, abortedTransactions: [], batches })
@@ -156,4 +156,15 @@ test('a value that is kept does not hold the other batches of its run', async ()
   expect(Math.max(...records.map(({ value }) => value?.buffer.byteLength ?? 0))).toBeLessThanOrEqual(
     Buffer.poolSize + 64,
   )
+})
+
+test('one of 1,000 partitions decompresses at most twice its share in advance', async () => {
+  const budget = new ReadBudget()
+  for (let other = 1; other < 1_000; other += 1) budget.join()
+  const decoders = { lz4: vi.fn(lz4.decompressFrameSync) }
+  bufferOf(orders('lz4', (n) => `order ${n} `.repeat(40)), decoders, budget)
+  await new Promise((resolve) => setImmediate(resolve))
+  const bytes = decoders.lz4.mock.results.reduce((sum, { value }) => sum + value.length, 0)
+  expect(bytes).toBeGreaterThan(0)
+  expect(bytes).toBeLessThanOrEqual(2 * budget.bytes)
 })

@@ -1,5 +1,5 @@
 /** Joins small batches, as live producers write them, because a step of the reader costs more than such a batch. */
-import type { EncodedBatch } from '../../kafka/requests/record-types.js'
+import { type EncodedBatch, maxJointRatio } from '../../kafka/requests/record-types.js'
 
 /** One batch, or several that are decoded as one. A run has the last offset and the landmark of its last part. */
 export interface Run extends EncodedBatch {
@@ -7,9 +7,10 @@ export interface Run extends EncodedBatch {
 }
 
 const maxPartBytes = 8 * 1024
-const maxRunBytes = 64 * 1024
 
-export function joinSmall(batches: readonly EncodedBatch[]): readonly Run[] {
+/** No run decompresses to more than `maxBytes`. */
+export function joinSmall(batches: readonly EncodedBatch[], maxBytes: number): readonly Run[] {
+  const maxRunBytes = maxBytes / maxJointRatio
   const groups: EncodedBatch[][] = []
   let bytes = 0
   for (const batch of batches) {
