@@ -162,7 +162,11 @@ test('one of 1,000 partitions decompresses at most twice its share in advance', 
   const budget = new ReadBudget()
   for (let other = 1; other < 1_000; other += 1) budget.join()
   const decoders = { lz4: vi.fn(lz4.decompressFrameSync) }
-  bufferOf(orders('lz4', (n) => `order ${n} `.repeat(40)), decoders, budget)
+  bufferOf(
+    orders('lz4', (n) => `order ${n} `.repeat(40)),
+    decoders,
+    budget,
+  )
   await new Promise((resolve) => setImmediate(resolve))
   const bytes = decoders.lz4.mock.results.reduce((sum, { value }) => sum + value.length, 0)
   expect(bytes).toBeGreaterThan(0)

@@ -96,7 +96,7 @@ test("the README has the medians of an election and of Kafka's clients, and no o
     medians('comparisons', 'kill', stores),
     medians('comparisons', 'write-one', stores),
   ]
-  const throughput = medians('comparisons', 'write-512-200b', ['stock kafkajs', 'Java client'])
+  const throughput = medians('comparisons', 'write-512-200b', ['stock kafkajs', '@platformatic/kafka', 'Java client'])
   expect(sectionOf('README.md', '## Speed').match(/\d+(?:[,.]\d+)*/g)).toEqual([
     ...table.flat(),
     '6',
