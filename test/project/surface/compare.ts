@@ -27,7 +27,7 @@ const typeParameters = {
 }
 
 const advice =
-  'Keep it as it was. If the break is wanted, change, delete or add this line in test/project/surface/released.txt, and give the step under "Upgrading" in the changelog.'
+  'Keep it as it was. If the break is wanted, change, delete or add this line in test/project/surface/released.txt, and give the step in docs/operations/upgrading.md.'
 
 /** A sentence for each broken promise. */
 export function broken(released: Report, today: Report, program: ts.Program): readonly string[] {
