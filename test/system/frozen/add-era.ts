@@ -34,7 +34,10 @@ function exportedFleets(version: string): readonly string[] {
   if (!stores(version, 'backups')) return []
   const [fleets, definition] =
     era === 'past' ? [['inboxes'], 'hooks'] : [['accounts-load', 'accounts-partition'], 'counters']
-  return [...fleets, ...(stores(version, 'methods') ? [definition] : [])].map((stem) => nameOf(version, era, stem))
+  const orders = era === 'past' && stores(version, 'innerCalls') ? ['orders'] : []
+  return [...fleets, ...(stores(version, 'methods') ? [definition] : []), ...orders].map((stem) =>
+    nameOf(version, era, stem),
+  )
 }
 
 async function write({ version, folder }: EraSetup['releases'][number]): Promise<Facts> {

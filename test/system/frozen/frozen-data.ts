@@ -28,6 +28,9 @@ const firstReleases = {
   fedTopics: '0.8.0',
   termStart: '0.9.0',
   exitNotices: '1.0.0',
+  retriedRuns: '2.0.0',
+  innerCalls: '2.0.0',
+  attemptsInBackups: '2.0.0',
 } as const
 
 export type Format = keyof typeof firstReleases

@@ -2,10 +2,18 @@
 import { describe, expect, test, vi } from 'vitest'
 import { describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { type Era, type Format, frozenReleases, keepingBroker, packedBroker, stores } from './frozen-data.js'
-import { openCalls, openHooks } from './open/definitions.js'
+import { openCalls, openHooks, openOrders } from './open/definitions.js'
 import { openAccounts, openInboxes, openOwners, openShards } from './open/fleets.js'
 import { Reader, type Source } from './open/reader.js'
-import { openJob, openLeaderPositions, openLeaseStore, openLongLeases, openRenewals, openRole } from './open/roles.js'
+import {
+  openJob,
+  openLeaderPositions,
+  openLeaseStore,
+  openLongLeases,
+  openRenewals,
+  openRetriedJob,
+  openRole,
+} from './open/roles.js'
 
 type Check = readonly [what: string, first: Format, era: Era, open: (reader: Reader) => Promise<void>]
 
@@ -15,7 +23,7 @@ function withCopies(
   open: (reader: Reader, source: Source) => Promise<void>,
 ): readonly Check[] {
   const copies: readonly Source[] = era === 'past' ? ['its backup', 'its own import'] : ['its backup']
-  const firstCopy = first === 'methods' ? first : 'backups'
+  const firstCopy = first === 'methods' || first === 'innerCalls' ? first : 'backups'
   return [
     [what, first, era, (reader) => open(reader, 'its topic')],
     ...copies.map((source): Check => [`${what}, from ${source}`, firstCopy, era, (reader) => open(reader, source)]),
@@ -27,6 +35,7 @@ const checks: readonly Check[] = [
   ['a term of which only renewals are left', 'roles', 'past', openRenewals],
   ['a live lease, and an exit notice', 'roles', 'future', openLongLeases],
   ['the runs of a job', 'jobs', 'past', openJob],
+  ['a run that waits for its retry', 'retriedRuns', 'future', openRetriedJob],
   ["a leader's offsets and positions", 'positions', 'past', openLeaderPositions],
   ['the lease store', 'leaseStore', 'future', openLeaseStore],
   ['members and owners', 'fleets', 'past', openOwners],
@@ -40,6 +49,7 @@ const checks: readonly Check[] = [
   ...withCopies(['messages and timers', 'messages', 'past'], openInboxes),
   ...withCopies(['ids of calls', 'methods', 'future'], openCalls),
   ...withCopies(['methods, policies, pauses and feeds', 'methods', 'past'], openHooks),
+  ...withCopies(['stored inner calls, and canaries', 'innerCalls', 'past'], openOrders),
 ]
 
 // Many checks wait for the lease of a dead member.

@@ -1,6 +1,6 @@
 /** Uses what `../write/definitions.ts` has written. */
 import { expect } from 'vitest'
-import { defineEntity } from '../../../../src/entities/index.js'
+import { defineEntity, type MethodTurn } from '../../../../src/entities/index.js'
 import { eventually } from '../../../support/eventually.js'
 import { longestMs } from '../frozen-data.js'
 import type { Inbox } from '../write/fleets.js'
@@ -22,6 +22,7 @@ export async function openCalls(reader: Reader, source: Source): Promise<void> {
 
 export async function openHooks(reader: Reader, source: Source): Promise<void> {
   const isRestored = source !== 'its topic'
+  const hasPauses = !isRestored || reader.stores('attemptsInBackups')
   const Hook = defineEntity({
     name: await reader.fleetFrom(source, 'hooks'),
     initial: (): Inbox => ({ seen: [] }),
@@ -43,13 +44,12 @@ export async function openHooks(reader: Reader, source: Source): Promise<void> {
   const { fleet: observer } = Hook.connect({ client: reader.newClient() })
   const pending = async (entity: string) => (await observer.messages(entity)).messages
   const failure = { attempts: 1, error: 'fetch failed', ...(reader.stores('reasons') && { reason: 'read ECONNRESET' }) }
-  if (!isRestored) expect(await pending('bob')).toMatchObject([failure, { name: 'reminder' }])
+  if (hasPauses) expect(await pending('bob')).toMatchObject([failure, { name: 'reminder' }])
 
   const hooks = await Hook.serve({ client: reader.client })
   await eventually(async () => expect(await pending('di')).toEqual([]))
-  // A backup drops backoffs and pauses.
-  if (!isRestored) await hooks.get('bob').wake()
-  if (!isRestored && reader.stores('postponements')) {
+  if (hasPauses) await hooks.get('bob').wake()
+  if (hasPauses && reader.stores('postponements')) {
     expect(await pending('cy')).toMatchObject([{ isPostponed: true, retryAt: Number(reader.fact('postponed until')) }])
     await hooks.get('cy').wake()
   }
@@ -67,14 +67,14 @@ export async function openHooks(reader: Reader, source: Source): Promise<void> {
   const feedsOn = await feedIf(!isRestored || reader.stores('feedOffsets'), 'feed-input', 'ann')
 
   const all = ['a', 'b', 'c', 'd', 'e']
-  // After an import, an overdue timer may overtake a message.
+  // After the import of an old backup, an overdue timer may overtake a message.
   const inEitherOrder = expect.toBeOneOf([
     ['invoice', 'reminded'],
     ['reminded', 'invoice'],
   ])
   const expected = {
     ann: { seen: feedsOn ? all : ['a', 'b', 'c'] },
-    bob: { seen: isRestored ? inEitherOrder : ['deliver invoice: 2 attempts', 'reminded'] },
+    bob: { seen: hasPauses ? ['deliver invoice: 2 attempts', 'reminded'] : inEitherOrder },
     ...(reader.stores('postponements') && { cy: { seen: ['woken'] } }),
     di: { seen: ['pending'] },
     ...(feedsNewTopic && { flo: { seen: all } }),
@@ -82,4 +82,23 @@ export async function openHooks(reader: Reader, source: Source): Promise<void> {
   await Promise.race([...feeds, eventually(async () => expect(await statesOf(hooks.fleet)).toEqual(expected))])
   expect((await Promise.all(Object.keys(expected).map(pending))).flat()).toEqual([])
   expect(await statesOf(hooks.fleet)).toEqual(expected)
+}
+
+export async function openOrders(reader: Reader, source: Source): Promise<void> {
+  const Shop = defineEntity({
+    name: await reader.fleetFrom(source, 'orders'),
+    initial: () => ({ cents: 0 }),
+    methods: {
+      charge: (state, cents: number) => (state.cents += cents),
+      async place(state, cents: number, turn: MethodTurn): Promise<void> {
+        state.cents = await turn.of(Shop).get('wallet').charge(cents)
+      },
+      wake: (_state, _input, turn) => turn.retryNow(),
+    },
+  })
+  const shop = await Shop.serve({ client: reader.client })
+  await shop.get('wallet').charge(5)
+  await shop.get('order').wake()
+  await eventually(async () => expect((await shop.fleet.messages('order')).messages).toEqual([]))
+  expect(await statesOf(shop.fleet)).toEqual({ bystander: { cents: 1 }, order: { cents: 10 }, wallet: { cents: 15 } })
 }

@@ -101,8 +101,8 @@ export async function openInboxes(reader: Reader, source: Source): Promise<void>
   const name = await reader.fleetFrom(source, 'inboxes')
   const fleet = new Fleet({ client: reader.client, name, placement: 'partition', durable })
   const pending = async (entity: string) => (await fleet.messages(entity)).messages
-  // A backup drops the attempts.
-  const attempts = reader.stores('attempts') && source === 'its topic' ? Number(reader.fact('attempts')) : 0
+  const hasAttempts = reader.stores(source === 'its topic' ? 'attempts' : 'attemptsInBackups')
+  const attempts = hasAttempts ? Number(reader.fact('attempts')) : 0
   const failure = { attempts, error: 'fetch failed', ...(reader.stores('reasons') && { reason: 'read ECONNRESET' }) }
   expect(await pending('bob')).toMatchObject([{ body: 'failing', ...(attempts > 0 && failure) }])
 

@@ -69,6 +69,17 @@ export async function openJob(reader: Reader): Promise<void> {
   )
 }
 
+export async function openRetriedJob(reader: Reader): Promise<void> {
+  const stop = new AbortController()
+  const runs: DueRun[] = []
+  const job = async (_leadership: unknown, run: DueRun): Promise<void> => {
+    runs.push(run)
+    stop.abort()
+  }
+  await reader.client.schedule(reader.name('retried-job'), '@yearly', job, { onError: 'retry', signal: stop.signal })
+  expect(runs).toEqual([{ dueAt: Number(reader.fact('retried run')), attempt: 2 }])
+}
+
 export async function openLeaderPositions(reader: Reader): Promise<void> {
   await reader.deleteGroup(reader.name('leader-positions'))
   const leadership = await reader.client.acquire(reader.name('reader'))

@@ -66,3 +66,30 @@ export async function writeHooks(writer: Writer): Promise<void> {
   })
   await sender.send(Hook.message('di').add('pending'))
 }
+
+/** The order's message has charged the wallet by an inner call, has then failed, and waits by the retry policy. */
+export async function writeOrders(writer: Writer): Promise<void> {
+  const Shop = writer.library.defineEntity({
+    name: writer.name('orders'),
+    partitions: 1,
+    initial: () => ({ cents: 0 }),
+    methods: {
+      charge: (state, cents: number) => (state.cents += cents),
+      async place(_state, cents: number, turn: MethodTurn): Promise<void> {
+        await turn.of(Shop).get('wallet').charge(cents)
+        throw new Error('Shipping is down')
+      },
+    },
+    retry: { pausesMs: [3_600_000], giveUp: () => undefined },
+  })
+  const client = writer.client('shop')
+  const shop = await Shop.serve({ client })
+  const sender = await client.acquire(writer.name('shopper'))
+  await sender.send(Shop.message('order').place(10))
+  await until(async () => (await shop.fleet.messages('order')).messages[0]?.attempts === 1)
+  await shop.get('bystander').charge(1)
+  // A replaced canary has a tombstone. A reader that misreads either takes the replica for stale.
+  for await (const { messages } of client.read(`__coordination_fleet-${writer.name('orders')}`, { from: 'earliest' }))
+    if (messages.some(({ key, value }) => String(key).startsWith('/canary/') && value === null)) break
+  await client.close()
+}

@@ -3,9 +3,17 @@
  * JSON, and exits without closing, as a crash does.
  */
 import type { Era, Format } from '../frozen-data.js'
-import { writeCalls, writeHooks } from './definitions.js'
+import { writeCalls, writeHooks, writeOrders } from './definitions.js'
 import { writeAccounts, writeInboxes, writeOwners, writeShards } from './fleets.js'
-import { writeJob, writeLeaderPositions, writeLeaseStore, writeLongLeases, writeRenewals, writeRole } from './roles.js'
+import {
+  writeJob,
+  writeLeaderPositions,
+  writeLeaseStore,
+  writeLongLeases,
+  writeRenewals,
+  writeRetriedJob,
+  writeRole,
+} from './roles.js'
 import { type Writer, writerOf } from './writer.js'
 
 type Part = readonly [first: Format, write: (writer: Writer) => Promise<void>]
@@ -26,8 +34,15 @@ const parts: Record<Era, readonly Part[]> = {
     ...accounts,
     ['messages', writeInboxes],
     ['methods', writeHooks],
+    ['innerCalls', writeOrders],
   ],
-  future: [['roles', writeLongLeases], ['leaseStore', writeLeaseStore], ...accounts, ['methods', writeCalls]],
+  future: [
+    ['roles', writeLongLeases],
+    ['leaseStore', writeLeaseStore],
+    ...accounts,
+    ['methods', writeCalls],
+    ['retriedRuns', writeRetriedJob],
+  ],
 }
 
 const writer = await writerOf(JSON.parse(process.argv[2] ?? ''))

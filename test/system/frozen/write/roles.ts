@@ -67,6 +67,19 @@ export function writeJob(writer: Writer): Promise<void> {
   })
 }
 
+/** A yearly job whose first attempt has failed, and waits for its retry. */
+export async function writeRetriedJob(writer: Writer): Promise<void> {
+  const [client, job] = [writer.client('retrier'), writer.name('retried-job')]
+  // The job must lead before it is due, also on a slow machine.
+  const due = new Date(Date.now() + 30_000)
+  const cron = `${due.getUTCSeconds()} ${due.getUTCMinutes()} ${due.getUTCHours()} ${due.getUTCDate()} ${due.getUTCMonth() + 1} *`
+  const fail = (): Promise<void> => Promise.reject(new Error('This attempt fails on purpose'))
+  const scheduled = client.schedule(job, cron, fail, { onError: 'retry' })
+  const failed = await until(async () => (await client.runs(job)).find(({ outcome }) => outcome === 'failed') ?? false)
+  writer.report('retried run', failed === false ? undefined : failed.dueAt)
+  await Promise.all([client.close(), scheduled])
+}
+
 /** Two groups have read a, b and c. The test deletes Kafka's offsets of the second. */
 export function writeLeaderPositions(writer: Writer): Promise<void> {
   const topic = writer.name('leader-input')
