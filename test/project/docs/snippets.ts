@@ -66,6 +66,9 @@ const untypedParameter = 7006
 const withGenerated = (code: string): string =>
   code.replaceAll("'./generated/", "'../../schema-registry/protobuf/generated/")
 
+/** JavaScript cannot write the type of a variable that gets its value later. */
+const withTimerType = (code: string): string => code.replace(/^let timer$/m, '$&: NodeJS.Timeout | undefined')
+
 export function compileErrors(snippets: readonly Block[]): readonly string[] {
   // As if they lay in a folder of tests, whose support some of them import.
   const folder = projectPath('test/project/docs')
@@ -73,7 +76,10 @@ export function compileErrors(snippets: readonly Block[]): readonly string[] {
   const definitions = snippets.find(({ page }) => page === 'docs/guides/service.md')
   sources.set(`${folder}/definitions.mts`, definitions?.code ?? '')
   for (const [index, { page, language, code }] of snippets.entries())
-    sources.set(`${folder}/${page.replace(/\W/g, '-')}-${language}-${index}.mts`, `export {}\n${withGenerated(code)}`)
+    sources.set(
+      `${folder}/${page.replace(/\W/g, '-')}-${language}-${index}.mts`,
+      `export {}\n${withTimerType(withGenerated(code))}`,
+    )
   return diagnosticsOf(sources)
     .filter(({ code, file }) => !(code === untypedParameter && file?.fileName.includes('-js-')))
     .map((found) => errorText(found, folder))

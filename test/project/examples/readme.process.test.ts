@@ -12,6 +12,7 @@ import { startDevBroker } from '../../../src/testing/index.js'
 import { Program } from '../../support/program.js'
 import { projectRoot } from '../../support/project-root.js'
 import { sectionOf, textOf } from '../docs/pages.js'
+import { snippetsOf } from '../docs/snippets.js'
 import { packed } from '../install/packed.js'
 import { filesIn, install, runIn } from '../install/user-project.js'
 import { inThreeTries } from './three-tries.js'
@@ -67,6 +68,32 @@ test('the first copy leads and sends records, and the second takes over after Ct
     await expect.poll(hellos, { timeout: 60_000 }).toBeGreaterThan(hellos())
     leader.signal('SIGINT')
     expect(await leader.ended, leader.output).toBe(0)
+  }
+})
+
+test('one copy runs the worker, and the other takes it over after Ctrl-C', async () => {
+  const [greeter, worker] = snippetsOf('README.md', textOf('README.md'))
+  const [setUp] = greeter?.code.split('await client.lead(') ?? []
+  const code = `${setUp}
+    const { memberId } = client
+    void (async () => {
+      for await (const { roster } of client.watch('worker')) if (roster.some((one) => one.memberId === memberId)) console.log('queued')
+    })().catch(() => {})
+    ${worker?.code}`
+  await using broker = await startDevBroker()
+  const first = start('first-worker', code, broker.bootstrap)
+  await first.line(/^working$/)
+  const second = start('second-worker', code, broker.bootstrap)
+  await second.line(/^queued$/)
+  const steps = (program: Program): number => program.lines.filter((line) => line === 'working').length
+  await expect.poll(() => steps(first), { timeout: 60_000 }).toBeGreaterThan(steps(first) + 1)
+  expect(steps(second)).toBe(0)
+  for (const leader of [first, second]) {
+    await leader.line(/^working$/)
+    leader.signal('SIGINT')
+    expect(await leader.ended, leader.output).toBe(0)
+    // A timer that outlives `stop` causes this warning.
+    expect(leader.output).not.toContain('is still alive')
   }
 })
 
