@@ -136,6 +136,37 @@ test("the production guide's leader keeps its term, and gives it up when a step 
   await stop(running)
 })
 
+describe('a leader that backs off for longer than its progress timeout', () => {
+  /** Returns the signal and the second of each call. The first call fails, and the third hangs. */
+  async function callsOf(code: string): Promise<{ signal: AbortSignal; second: number }[]> {
+    const calls: { signal: AbortSignal; second: number }[] = []
+    const began = clock.monotonicNow()
+    const callApi = async (signal: AbortSignal): Promise<void> => {
+      calls.push({ signal, second: Math.floor((clock.monotonicNow() - began) / 1_000) })
+      if (calls.length === 1) throw new Error('Status 429')
+      if (calls.length === 3) await new Promise(() => {})
+    }
+    const delay = (ms: number, _value: undefined, { signal }: { signal: AbortSignal }) => sleep(clock, ms, signal)
+    const running = run(code, client, { callApi, delay, console: { error: vi.fn() } })
+    await until(() => calls.length === 4, 400_000)
+    await stop(running)
+    return calls
+  }
+  const recipe = recipeOf('production.md', '### Wait longer than the timeout')
+
+  test('keeps its term, and gives it up when a call hangs', async () => {
+    const calls = await callsOf(recipe)
+    expect(calls.slice(0, 3).map(({ second }) => second)).toEqual([0, 300, 310])
+    expect(calls.map(({ signal }) => signal === calls[0]?.signal)).toEqual([true, true, true, false])
+  })
+
+  test('loses its term without the calls of progress', async () => {
+    const [first, second] = await callsOf(recipe.replace('leadership.progress()', ''))
+    expect(first?.signal.reason).toMatchObject({ name: 'TimeoutError' })
+    expect(second?.second).toBeLessThan(70)
+  })
+})
+
 describe('a preferred zone', () => {
   const [preferred, other] = ['eu-west-1a', 'eu-west-1b']
   let leaders: string[]

@@ -2,7 +2,16 @@
 import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { recordOf } from '../../support/input-topic.js'
-import { clock, cluster, newClient, useCluster, values, watchedClient, withDelays } from '../../support/memory.js'
+import {
+  clock,
+  cluster,
+  newClient,
+  until,
+  useCluster,
+  values,
+  watchedClient,
+  withDelays,
+} from '../../support/memory.js'
 import { accountModule, recipeOf } from './recipe-trial.js'
 import { run } from './run-in-memory.js'
 
@@ -135,6 +144,38 @@ test("the giveUp of the guide to feeds empties a dead customer's queue", async (
     await world.advance(2 * 60_000)
     assert.equal(world.sent('undelivered').length, 20)
     await world.close()`)
+})
+
+test('pollers write each item once and in order, through failed polls and a crash', { timeout: 120_000 }, async () => {
+  cluster.createTopic('items')
+  const shops = Array.from({ length: 20 }, (_, index) => `shop-${index}`)
+  const itemsOf = (shop: string, length: number) => Array.from({ length }, (_, index) => `${shop}/${index}`)
+  const link = cluster.link()
+  let [polls, available] = [0, 30]
+  const fetchPage = async (shop: string, cursor: string) => {
+    polls += 1
+    if (polls === 100) link.cut()
+    if (polls % 7 === 0) throw new Error('Status 503')
+    const items = itemsOf(shop, available).slice(Number(cursor), Number(cursor) + 3)
+    return { items, next: String(Number(cursor) + items.length) }
+  }
+  const recipe = recipeOf('messages.md', '## Poll many sources')
+  const start = (options: Parameters<typeof watchedClient>[0]) =>
+    run(recipe, watchedClient(options).client, { shops, fetchPage })
+
+  start({ kafka: link, memberId: 'a' }).catch(() => undefined)
+  await until(() => polls >= 100, 60_000)
+  expect(values('items').length).toBeGreaterThan(0)
+  await clock.settle(start({ memberId: 'b' }))
+  await clock.advance(30_000)
+  // An idle poller asks every 10 s, and one poll in seven is retried.
+  const before = polls
+  await clock.advance(60_000)
+  expect(Math.round((polls - before) / shops.length)).toBe(7)
+  available = 40
+  await clock.advance(30_000)
+  for (const shop of shops)
+    expect(values('items').filter((item) => item.startsWith(`${shop}/`))).toEqual(itemsOf(shop, 40))
 })
 
 describe('a timeout on input from a feed', { timeout: 120_000 }, () => {
