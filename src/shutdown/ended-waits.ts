@@ -20,11 +20,16 @@ export function tolerateEndedWaits(report: (error: unknown) => void): void {
   })
 }
 
+/** Whether the rejected call was the work of a role or an entity, such as a write, and not only a wait. */
+export function isCutWork(error: unknown): boolean {
+  return isCoordinationError(error, 'RESIGNED') || isCoordinationError(error, 'NOT_OWNER')
+}
+
 /** A shutdown closes the client, resigns its roles and gives its entities away. */
 function isFromShutdown(thrown: unknown): boolean {
   // Node's own functions wrap the reason of a signal, such as `leadership.signal`.
   const error = isError(thrown) && thrown.name === 'AbortError' ? thrown.cause : thrown
   // `retriable: false` marks a bug of the program.
   if (isCoordinationError(error, 'CLOSED')) return error.retriable !== false
-  return isCoordinationError(error, 'RESIGNED') || isCoordinationError(error, 'NOT_OWNER')
+  return isCutWork(error)
 }

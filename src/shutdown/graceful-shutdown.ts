@@ -1,6 +1,7 @@
 /** `gracefulShutdown`: the steps that stop a service, their order, and the share of the time that each gets. */
 import { type Runtime, sleep, waitAtMost } from '../base/runtime.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
+import { isCutWork } from './ended-waits.js'
 import { checkOptions, type ShutdownOptions, type ShutdownResult } from './options.js'
 import { exitOnSignals } from './process-exit.js'
 import { ServerDrain } from './server-drain.js'
@@ -11,6 +12,8 @@ const defaultTimeoutMs = 20_000
 const shares = { leave: 0.5, drain: 0.8, close: 0.9 }
 
 const unwindMs = 100
+const lateWorkMessage =
+  'The shutdown has refused a write or other work that went on after its role or entity was given up, and no code handled the error. Await all running work in stop(), or before the function of lead() returns'
 
 /**
  * The drains that have begun, by client. The requests of one call's server need the client that another call closes.
@@ -56,7 +59,10 @@ export function gracefulShutdown(options: ShutdownOptions): () => Promise<Shutdo
     run: async () => (await stop()).isClean,
     running: () => drain?.running ?? 0,
     alert,
-    reportEndedWait: (err) => diagnostics.debug({ err }, 'The shutdown ended a call whose rejection no code handles'),
+    reportEndedWait(err) {
+      if (isCutWork(err)) diagnostics.warn({ err }, lateWorkMessage, 'cut-work')
+      else diagnostics.debug({ err }, 'The shutdown ended a call whose rejection no code handles')
+    },
     timeoutMs,
   })
   return stop

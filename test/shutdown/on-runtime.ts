@@ -44,7 +44,6 @@ const waits = [
   'lead in a loop',
   'open after a late join',
   'the sleep of a leader',
-  'the writes of a leader',
   'updates',
 ]
 
@@ -57,6 +56,16 @@ export function testWaits(command: Command): void {
   }
 
   test.each(waits)('SIGTERM ends %s quietly', async (wait) => await expectQuietExit(await stopped(wait)))
+
+  test.each(['the writes of a leader', 'a poll that stop() does not await'])(
+    'SIGTERM ends %s with a warning',
+    async (wait) => {
+      const child = await stopped(wait)
+      expect((await child.ended).code).toBe(0)
+      expect(child.stderr).toContain('The shutdown has refused a write')
+      expect(said(child)).toContain('cleaned up')
+    },
+  )
 
   test('a program that catches CLOSED gets it', async () => {
     const child = await stopped('caught')

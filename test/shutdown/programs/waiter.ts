@@ -1,11 +1,14 @@
 /** A program that waits at its top level, in the way that its argument names. Another process leads the role `taken`. */
+import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient, gracefulShutdown, isCoordinationError } from '../../../src/index.js'
 import { silentLogger } from '../../support/logger.js'
 
 const say = (event: string): void => console.log(JSON.stringify({ event }))
-const client = new CoordinationClient({ kafka: { brokers: process.env.KAFKA_BROKERS ?? '' }, logger: silentLogger })
+// An update meets the closed fleet or the lost entity by chance, and only the second prints a warning.
+const logger = process.argv[2] === 'updates' ? silentLogger : undefined
+const client = new CoordinationClient({ kafka: { brokers: process.env.KAFKA_BROKERS ?? '' }, logger })
 const fleet = new Fleet({ client, name: 'counters', durable: { initial: () => ({ count: 0 }) } })
 // The timer gives an unhandled rejection its chance to end the process.
 gracefulShutdown({ client, timeoutMs: 3_600_000, cleanup: () => delay(50).then(() => say('cleaned up')) })
@@ -53,6 +56,18 @@ const waits: Record<string, () => unknown> = {
     const leadership = await client.acquire('free')
     await forEver(() => leadership.send({ topic: 'input', messages: [{ value: 'x' }] }))
   },
+  'a poll that stop() does not await': () =>
+    client.lead('free', {
+      async start(leadership) {
+        const poll = async (): Promise<void> => {
+          await waiting(once(leadership.signal, 'abort'))
+          await client.close()
+          await leadership.send({ topic: 'input', messages: [{ value: 'x' }] })
+        }
+        void poll()
+      },
+      stop() {},
+    }),
   updates: async () => {
     await fleet.join()
     await forEver(async () => {
