@@ -6,7 +6,7 @@
 
 import diagnosticsChannel from 'node:diagnostics_channel'
 import { isPromise } from '../base/is-promise.js'
-import { type Runtime, systemRuntime } from '../base/runtime.js'
+import { dateOf, type Runtime, systemRuntime } from '../base/runtime.js'
 import { describeThrown, thrownStack } from '../base/thrown.js'
 import { type LossKind, lossLimit } from './losses.js'
 import type { TraceObserver } from './tracing.js'
@@ -269,6 +269,12 @@ const lossReports: {
   lost({ role, code, error }, warn) {
     if (code !== 'CLOSED')
       warn({ role }, `This process has lost the role '${role}' (${code}): ${error.message}`, 'role')
+  },
+  run({ role, outcome, dueAt, lastDueAt = dueAt }, warn) {
+    if (outcome !== 'skipped') return
+    const [first, last] = [dueAt, lastDueAt].map((at) => dateOf(at).toISOString())
+    const times = first === last ? `time ${first}` : `times from ${first} to ${last}`
+    warn({ role }, `The job '${role}' did not run for its due ${times}. See its option missed`, 'skipped-run')
   },
   'unreadable-record'(record, warn) {
     const { topic = 'the coordination topic', partition, offset, reason } = record

@@ -11,6 +11,7 @@ export type LossKind =
   | 'hanging-transaction'
   | 'unreadable-record'
   | 'dropped'
+  | 'skipped-run'
   | 'few-replicas'
 
 interface Subject {

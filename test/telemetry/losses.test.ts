@@ -47,6 +47,22 @@ test('an outage that ends 50 terms prints five of them', async () => {
   expect(printed.filter((line) => line.includes('(LEASE_EXPIRED)'))).toHaveLength(5)
 })
 
+test('a job prints the due times that an outage has made it miss', async () => {
+  const link = cluster.link()
+  const due: number[] = []
+  void newClient({ kafka: link }).schedule('report', '* * * * *', async (_, { dueAt }) => void due.push(dueAt))
+  await until(() => due.length === 1, 70_000)
+  await clock.advance(5_000)
+  link.cut()
+  await clock.advance(200_000)
+  link.heal()
+  await until(() => due.length === 2, 70_000)
+  const [first, last] = [(due[0] ?? 0) + 60_000, (due[1] ?? 0) - 60_000].map((at) => new Date(at).toISOString())
+  expect(printed.filter((line) => line.startsWith('The job'))).toEqual([
+    `The job 'report' did not run for its due times from ${first} to ${last}. See its option missed`,
+  ])
+})
+
 test('a resignation, a close, and a loss with a logger print nothing', async () => {
   const client = newClient()
   await clock.settle(client.lead('a', (leadership) => leadership.resign()))
