@@ -136,7 +136,8 @@ export const ownViews: Readonly<Record<string, OwnView>> = {
         timeoutMs: 60_000,
         cacheBytes: 0,
         receive: undefined,
-        isByPartition: false,
+        // By partition only the owner writes canaries, so this store adds nothing to the log that the test models.
+        isByPartition: true,
       })
       return (partition) => async (name, deadline) => {
         const value = (await store.newest(partition, Buffer.from(`e${name}`), deadline))?.value
