@@ -21,7 +21,7 @@ const lead = (role: string) => clock.settle(newClient().acquire(role))
 useMachine()
 beforeEach(() => {
   lines = []
-  vi.spyOn(output, 'writeOutput').mockImplementation((text) => void lines.push(text))
+  vi.spyOn(output, 'writeOutput').mockImplementation((text) => void lines.push(...text.split(/(?<=\n)/)))
   vi.spyOn(output, 'outputWritten').mockResolvedValue(undefined)
   vi.spyOn(output, 'whenOutputLost').mockImplementation((lost) => {
     loseOutput = lost
@@ -100,7 +100,7 @@ test('init makes and names each topic that is asked for', async () => {
   await clock.settle(init({ ...flags, ...more, output: 'table' }))
   expect(lines[0]).toMatch(/with 3 partitions.*the notes topic/)
   for (const name of 'ab') expect(lines[0]).toContain(`'${name}', with its state in 2 partitions, owned by partition`)
-  expect(lines[0]).not.toContain('cannot use')
+  expect(lines.join('')).not.toContain('cannot use')
 })
 
 test('forget removes a note only when the role is free, and says what it did', async () => {
