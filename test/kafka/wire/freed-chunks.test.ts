@@ -1,7 +1,7 @@
 /** The chunks of a large response are freed once they are copied, unless someone else may use them. */
 import { Socket } from 'node:net'
 import { Kafka, logLevel } from 'kafkajs'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { systemRuntime } from '../../../src/base/runtime.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { freeChunk } from '../../../src/kafka/wire/large-frames.js'
@@ -41,11 +41,11 @@ async function bytesKept(socket: Socket, mebibytes: number): Promise<number> {
   return push.mock.calls.reduce((sum, [chunk]) => sum + chunk.length, 0)
 }
 
-describe.runIf('transfer' in ArrayBuffer.prototype)('from Node.js 21 on', () => {
-  test.each([2, 8])('no chunk of a response of %i MiB keeps its memory', async (mebibytes) => {
-    // What is left is the response of ApiVersions.
-    expect(await bytesKept(new Socket(), mebibytes)).toBeLessThan(1_000)
-  })
+test.each([2, 8])('the chunks of a response of %i MiB are freed, from Node.js 21 on', async (mebibytes) => {
+  const kept = await bytesKept(new Socket(), mebibytes)
+  // What is left is the response of ApiVersions.
+  if ('transfer' in ArrayBuffer.prototype) expect(kept).toBeLessThan(1_000)
+  else expect(kept).toBeGreaterThan(mebibytes * MiB)
 })
 
 test('a second listener keeps its chunks', async () => {
