@@ -13,7 +13,6 @@ import { openKafkaConnection } from '../kafka/wire/connection.js'
 import { codecs } from '../kafka/wire/protocol/codecs.js'
 import type { Settings } from '../options/settings.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
-import { checkNode } from '../version.js'
 
 /**
  * @throws `CONFIG` or `UNSUPPORTED` if `kafka` is not valid settings, a usable kafkajs `Kafka` or a `MemoryCluster`;
@@ -24,7 +23,6 @@ export function connect(
   { runtime, compression, decoders, maxWriteConnections }: Settings,
   diagnostics: Diagnostics,
 ): ClusterConnection {
-  checkNode()
   if (compression !== undefined && !isSupported(compression)) {
     const remedy = `it came with Node.js 22.15 and 23.8, and this is ${process.version}; use 'gzip', or upgrade Node.js`
     throw coordinationError('CONFIG', `compression is '${compression}', which this Node.js lacks: ${remedy}`, {
