@@ -25,6 +25,13 @@ export async function usersRecords(bytes: Buffer): Promise<DecodedRecord[]> {
   return batches.flatMap(({ records }) => [...records])
 }
 
+/** The records of the batches twice over, as the reader decodes a run of small batches. */
+export async function recordsOfRun(bytes: Buffer): Promise<DecodedRecord[]> {
+  const batches = encodedBatches(bytes).filter(({ decodeTogether }) => decodeTogether !== undefined)
+  const decoded = await batches[0]?.decodeTogether?.([...batches, ...batches])
+  return [...(decoded?.records ?? [])]
+}
+
 /** A frame of zstd (RFC 8878) that stores `content` as it is, in blocks of `blockBytes`. */
 export function zstdFrame(content: Buffer): Buffer {
   const windowLog = 17

@@ -14,7 +14,7 @@ import { decodePayload } from '../../../src/kafka/wire/protocol/frame.js'
 import { decodeProduced } from '../../../src/testing/dev-broker/produced-batch.js'
 import { projectPath } from '../../support/project-root.js'
 import { WireWriter } from '../../support/wire.js'
-import { batchOf, codecNames, packed, usersRecords, zstdFrame } from './batches.js'
+import { batchOf, codecNames, packed, recordsOfRun, usersRecords, zstdFrame } from './batches.js'
 import type { Decoder } from './fuzz.js'
 
 const lines = readFileSync(projectPath('test/system/hostile-bytes/recorded.tsv'), 'utf8')
@@ -136,6 +136,15 @@ export const decoders: readonly Decoder[] = [
       // snappy announces how much room it needs, and a few bytes of zstd can fill the limit.
       limitBytes: codec === 'snappy' || codec === 'zstd' ? longestDecompressed : 0,
       shapes: { records: (size) => packed(records(size), codec, packers[codec]) },
+    }),
+  ),
+  ...codecNames.map(
+    (codec): Decoder => ({
+      name: `run of small batches, ${codec}`,
+      samples: [packed(records(400), codec, packers[codec])],
+      decode: recordsOfRun,
+      isOwnError,
+      seal,
     }),
   ),
   {

@@ -31,7 +31,9 @@ const endMarkLength = 4
 
 /** One frame with the blocks of all. Throws unless all have one header, which says nothing about their content. */
 export function joinedLz4(frames: readonly Buffer[]): Buffer {
-  const [first = Buffer.alloc(0)] = frames
+  const [first] = frames
+  if (first === undefined || frames.some(({ length }) => length < plainHeaderLength + endMarkLength))
+    throw new MalformedError('its LZ4 frame is too short')
   const header = [...first.subarray(0, plainHeaderLength)]
   if ((first.readUInt8(4) & (lz4Flag.dictionary | lz4Flag.checksum | lz4Flag.contentSize)) !== 0)
     throw new MalformedError('its LZ4 frame cannot be joined with others')
