@@ -43,7 +43,7 @@ async function bytesKept(socket: Socket, mebibytes: number): Promise<number> {
 
 test.each([2, 8])('the chunks of a response of %i MiB are freed, from Node.js 21 on', async (mebibytes) => {
   const kept = await bytesKept(new Socket(), mebibytes)
-  // What is left is the response of ApiVersions.
+  // The small response of ApiVersions keeps its chunk, so the sum is not 0.
   if ('transfer' in ArrayBuffer.prototype) expect(kept).toBeLessThan(1_000)
   else expect(kept).toBeGreaterThan(mebibytes * MiB)
 })
