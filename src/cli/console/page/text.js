@@ -98,13 +98,18 @@ export function commandLine(command, operands, ...flags) {
 }
 
 /**
- * A terminal acts on pasted control characters even inside quotes, so they become escapes.
+ * Quotes as `src/base/shell-word.ts` does, which explains the rules. The page is not compiled, so it cannot import that file.
  * @param {string} text
  */
 function shellWord(text) {
   if (/^[\w.,:/-]+$/.test(text)) return text
-  const quoted = `'${text.replaceAll("'", `'\\''`)}'`
-  return quoted.replace(unseen, (character) => `'$'${encodeURIComponent(character).replaceAll('%', '\\x')}''`)
+  const quoted = (/** @type {string} */ part) => `'${part.replaceAll("'", `'\\''`)}'`
+  if (text.search(unseen) < 0) return quoted(text)
+  const octal = (/** @type {string} */ character) =>
+    [...new TextEncoder().encode(character)].map((byte) => `\\0${byte.toString(8).padStart(3, '0')}`).join('')
+  const body = text.replace(/\n+$/, '')
+  const end = text.slice(body.length)
+  return `"$(printf %b ${quoted(body.replace(/[\\!]/g, octal).replace(unseen, octal))})"${end && quoted(end)}`
 }
 
 /**
