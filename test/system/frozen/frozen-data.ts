@@ -39,6 +39,11 @@ export function stores(version: string, format: Format): boolean {
   return version.localeCompare(firstReleases[format], 'en', { numeric: true }) >= 0
 }
 
+/** Of two formats, the one that was released later. */
+export function later(one: Format, other: Format): Format {
+  return stores(firstReleases[one], other) ? one : other
+}
+
 /** Which clock the broker and the writer had: the real one, or one that was a century ahead. */
 export type Era = 'past' | 'future'
 

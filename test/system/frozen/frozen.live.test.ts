@@ -1,7 +1,7 @@
 /** Today's build uses all that each release has stored, on a copy of one broker's folder. `README.md` has the details. */
 import { describe, expect, test, vi } from 'vitest'
 import { describeWithOwnKafka } from '../../support/kafka-suites.js'
-import { type Era, type Format, frozenReleases, keepingBroker, packedBroker, stores } from './frozen-data.js'
+import { type Era, type Format, frozenReleases, keepingBroker, later, packedBroker, stores } from './frozen-data.js'
 import { openCalls, openHooks, openOrders } from './open/definitions.js'
 import { openAccounts, openInboxes, openOwners, openShards } from './open/fleets.js'
 import { Reader, type Source } from './open/reader.js'
@@ -23,7 +23,7 @@ function withCopies(
   open: (reader: Reader, source: Source) => Promise<void>,
 ): readonly Check[] {
   const copies: readonly Source[] = era === 'past' ? ['its backup', 'its own import'] : ['its backup']
-  const firstCopy = first === 'methods' || first === 'innerCalls' ? first : 'backups'
+  const firstCopy = later(first, 'backups')
   return [
     [what, first, era, (reader) => open(reader, 'its topic')],
     ...copies.map((source): Check => [`${what}, from ${source}`, firstCopy, era, (reader) => open(reader, source)]),
