@@ -3,7 +3,6 @@ import { execFileSync } from 'node:child_process'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { shellWord } from '../../src/base/shell-word.js'
-import { commandLine } from '../../src/cli/console/page/text.js'
 
 const unit = fc.constantFrom(...'a7 \'"`$()\\!%*-~é\n\t\u001b\u200b')
 const texts = fc.sample(fc.string({ unit }), { seed: 1, numRuns: 200 })
@@ -17,6 +16,7 @@ test('a quoted text has no character that a terminal acts on, except newlines at
   for (const text of texts) expect(shellWord(text.replace(/\n+$/, ''))).not.toMatch(/[\p{Cc}\p{Cf}]/u)
 })
 
-test("the console's page quotes each text in the same way", () => {
+test("the console's page quotes each text in the same way", async () => {
+  const { commandLine } = await import(new URL('../../src/cli/console/page/text.js', import.meta.url).href)
   for (const text of texts.map((one) => `a${one}`)) expect(commandLine('ls', [text])).toBe(`ls ${shellWord(text)}`)
 })
