@@ -270,7 +270,11 @@ const lossReports: {
     if (code !== 'CLOSED')
       warn({ role }, `This process has lost the role '${role}' (${code}): ${error.message}`, 'role')
   },
-  run({ role, outcome, dueAt, lastDueAt = dueAt }, warn) {
+  run({ role, outcome, dueAt, lastDueAt = dueAt, attempt }, warn) {
+    if (outcome === 'running' && attempt > 1) {
+      const message = `The job '${role}' starts its run for ${dateOf(dueAt).toISOString()} again, as attempt ${attempt}. What earlier attempts wrote stays, so use run.dueAt to detect a repeated write`
+      warn({ role }, message, 'repeated-run')
+    }
     if (outcome !== 'skipped') return
     const [first, last] = [dueAt, lastDueAt].map((at) => dateOf(at).toISOString())
     const times = first === last ? `time ${first}` : `times from ${first} to ${last}`

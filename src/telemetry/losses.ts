@@ -12,6 +12,7 @@ export type LossKind =
   | 'unreadable-record'
   | 'dropped'
   | 'skipped-run'
+  | 'repeated-run'
   | 'few-replicas'
 
 interface Subject {

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
 import { parseRole } from '../../src/format/names.js'
 import { notesPlace } from '../../src/format/notes/topic.js'
-import type { Leadership } from '../../src/index.js'
+import type { DueRun, Leadership } from '../../src/index.js'
 import { diagnosticsTo } from '../../src/telemetry/diagnostics.js'
 import { MemoryCluster } from '../../src/testing/index.js'
 import { warnOfTopic } from '../../src/topics/topic-warnings.js'
@@ -60,6 +60,25 @@ test('a job prints the due times that an outage has made it miss', async () => {
   const [first, last] = [(due[0] ?? 0) + 60_000, (due[1] ?? 0) - 60_000].map((at) => new Date(at).toISOString())
   expect(printed.filter((line) => line.startsWith('The job'))).toEqual([
     `The job 'report' did not run for its due times from ${first} to ${last}. See its option missed`,
+  ])
+})
+
+test('a job prints that it repeats a run which a deploy has interrupted', async () => {
+  const due: number[] = []
+  const report = async ({ signal }: Leadership, { dueAt, attempt }: DueRun): Promise<void> => {
+    due.push(dueAt)
+    if (attempt === 1) await aborted(signal)
+    signal.throwIfAborted()
+  }
+  const old = newClient()
+  void old.schedule('report', '0 * * * *', report)
+  await until(() => due.length === 1, 3_700_000)
+  expect(printed).toEqual([])
+  await clock.settle(old.close())
+  void newClient().schedule('report', '0 * * * *', report)
+  await until(() => due.length === 2, 70_000)
+  expect(printed).toEqual([
+    `The job 'report' starts its run for ${new Date(due[0] ?? 0).toISOString()} again, as attempt 2. What earlier attempts wrote stays, so use run.dueAt to detect a repeated write`,
   ])
 })
 
