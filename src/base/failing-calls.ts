@@ -16,6 +16,8 @@ interface FailureRun {
   readonly count: number
   /** In how many terms a call has failed. */
   readonly terms: number
+  /** How long the first failed call of each of those terms took, in sum. */
+  readonly waitedMs: number
   readonly why: string
   /** A single refusal is never a run, even if it took long, as for a missing topic. */
   readonly fewest: number
@@ -29,7 +31,7 @@ const lostTermCodes = ['LEASE_EXPIRED', 'FENCED', 'COMMIT_UNKNOWN'] as const
 const maxSubjects = 1_000
 /** Twice the longest pause between two attempts of the library's own loops. */
 const shortestMemoryMs = 10_000
-/** Any lost term fails its last calls, so two such terms can be chance. */
+/** Any lost term fails its last calls, so two terms with short failures can be chance. */
 const fewestTerms = 3
 
 export class FailingCalls {
@@ -57,13 +59,16 @@ export class FailingCalls {
   get problem(): string | undefined {
     const now = this.#runtime.monotonicNow()
     const runs = this.#all === undefined ? this.#runs : [...this.#runs, ['calls', this.#all] as const]
-    for (const [subject, { firstAt, since, lastAt, count, terms, why, fewest }] of runs) {
+    for (const [subject, { firstAt, since, lastAt, count, terms, waitedMs, why, fewest }] of runs) {
       if (now - lastAt > this.#memoryMs) continue
       const isLong = (from: number): boolean => now - from >= this.#leaseMs && lastAt - from >= this.#leaseMs / 2
       if (since >= this.#termBeganAt && count >= fewest && isLong(since)) {
         return `All ${subject} have failed for ${Math.round(now - since)} ms: ${why}`
       }
-      if (terms >= fewestTerms && isLong(firstAt)) return `All ${subject} have failed in ${terms} terms: ${why}`
+      // A write that hangs ends its term before a lease has passed, so a third term would be too late.
+      const hasHung = terms > 1 && waitedMs >= this.#leaseMs
+      if (hasHung || (terms >= fewestTerms && isLong(firstAt)))
+        return `All ${subject} have failed in ${terms} terms: ${why}`
     }
     return undefined
   }
@@ -94,6 +99,7 @@ export class FailingCalls {
         since: isSameTerm ? run.since : beganAt,
         count: isSameTerm ? run.count + 1 : 1,
         terms: isSameTerm ? run.terms : (run?.terms ?? 0) + 1,
+        waitedMs: isSameTerm ? run.waitedMs : (run?.waitedMs ?? 0) + lastAt - beganAt,
         lastAt,
         why,
         fewest,
