@@ -288,6 +288,9 @@ const entityRows: readonly Row[] = [
           const batch = blind.replacement(cluster.position(topic, partition).endOffset)
           cluster.append(topic, partition, { records: batch.map((one) => ({ ...one, headers: [], timestamp: 0n })) })
         }
+        const isReplicated = (partition: number): boolean =>
+          cluster.position(topic, partition).highWatermark === cluster.position(topic, partition).endOffset
+        while (![0, 1].every(isReplicated)) await pause(1)
         await expect(storedEntries(start)).rejects.toThrow('stale replica')
       },
       operation: (actor) => succeed(actor, () => acceptStale('ledgers', flags)),
