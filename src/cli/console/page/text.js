@@ -98,7 +98,8 @@ export function commandLine(command, operands, ...flags) {
 }
 
 /**
- * Quotes as `src/base/shell-word.ts` does, which explains the rules. The page is not compiled, so it cannot import that file.
+ * Quotes as `src/base/shell-word.ts` does, which explains the rules. The page is not compiled, so it cannot import
+ * that file.
  * @param {string} text
  */
 function shellWord(text) {
