@@ -258,6 +258,27 @@ describe('a job', () => {
     expect(values('editions')).toEqual(['1', '2', '3'])
   })
 
+  test.each([
+    ['as printed', (code: string) => code, 1],
+    ['without its check', (code: string) => code.replace(/^ {2}if .*\n/m, ''), 2],
+  ])("of README, %s, is repeated by a deploy after the run's write", async (_, edit, reports) => {
+    clock.stepWall(Date.parse('2027-03-26T02:59:50Z') - clock.wallNow())
+    const [job] = snippetsOf('README.md', sectionOf('README.md', '## Jobs, shards and entities'))
+    const code = edit(job?.code ?? '')
+    const stopping = code.replace(/\}\)\n$/, "await once(leadership.signal, 'abort')\n})")
+    const old = run(stopping, client, { once })
+    await until(() => values('reports').length === 1, 20_000)
+    await stop(old)
+    client = watchedClient({ memberId: 'b' }).client
+    const next = run(code, client)
+    await clock.advance(10_000)
+    expect(await clock.settle(client.runs('report'))).toContainEqual(
+      expect.objectContaining({ outcome: 'done', attempt: 2 }),
+    )
+    expect(values('reports')).toHaveLength(reports)
+    await stop(next)
+  })
+
   describe('that can also run by hand', () => {
     const hour = 3_600_000
     const night = Date.parse('2027-03-26T03:00Z')
