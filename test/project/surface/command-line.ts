@@ -46,11 +46,18 @@ function commandPromises(command: Command, above: string): readonly PromiseLine[
 
 function typeOf(option: Option): string {
   if (option.isBoolean()) return 'true'
+  if (accepts(option, 'a word')) return 'string'
+  const choices = /<(.+)>/.exec(option.flags)?.[1]?.split('|') ?? []
+  const isChoice = choices.length > 0 && choices.every((word) => accepts(option, word))
+  return isChoice ? choices.map((word) => `'${word}'`).join(' | ') : 'number'
+}
+
+function accepts(option: Option, word: string): boolean {
   try {
-    option.parseArg?.('a word', undefined)
-    return 'string'
+    option.parseArg?.(word, undefined)
+    return true
   } catch {
-    return 'number'
+    return false
   }
 }
 
