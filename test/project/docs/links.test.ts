@@ -76,6 +76,7 @@ test.each(generatedPages)('no two headings of %s share an anchor', (page) => {
 
 /** Links that released versions print or contain. Add links at each release. */
 const releasedLinks: readonly string[] = [
+  'docs/guides/checkpoints.md',
   'docs/guides/durable.md#change-the-way-of-owning',
   'docs/guides/entities.md',
   'docs/guides/fail-over.md#work-that-blocks-the-event-loop',
@@ -97,6 +98,8 @@ const releasedLinks: readonly string[] = [
   'docs/operations/backup.md#copy-a-fleet',
   'docs/operations/backup.md#feed-a-new-topic-after-a-restore',
   'docs/operations/backup.md#finish-an-interrupted-import',
+  'docs/operations/backup.md#keep-the-terms-rising',
+  'docs/operations/backup.md#rehearse-a-restore',
   'docs/operations/backup.md#restore-a-fleet',
   'docs/operations/backup.md#tell-a-feed-where-to-begin',
   'docs/operations/backup.md#when-the-bytes-have-left',
@@ -116,9 +119,14 @@ const releasedLinks: readonly string[] = [
   'docs/operations/runbooks.md#repair-one-entity',
   'docs/operations/runbooks.md#repair-the-layout',
   'docs/operations/runbooks.md#wedged',
+  'docs/operations/security.md#when-the-first-connection-fails',
+  'docs/operations/stale-replicas.md#a-refused-replica',
   'docs/operations/stale-replicas.md#bring-a-broker-back',
+  'docs/operations/stale-replicas.md#what-can-come-back',
   'docs/operations/topics.md',
   'docs/reference/command-line.md',
+  'docs/reference/entities.md#a-held-message',
+  'docs/reference/entities.md#in-a-message',
   'docs/reference/guarantees.md#brokers-that-do-not-verify-writes',
   'docs/reference/json-output.md',
   'docs/reference/messages.md#a-message-that-ends-its-process',
