@@ -5,6 +5,7 @@
  * scripted response goes to the cluster behind the script, and rejects if there is none.
  */
 
+import type { Runtime } from '../../src/base/runtime.js'
 import type { ApiName, ApiRequest, ApiResponse, Node } from '../../src/kafka/requests/api-table.js'
 import type {
   ChannelName,
@@ -14,7 +15,6 @@ import type {
   RequestOptions,
 } from '../../src/kafka/requests/connection.js'
 import { RequestFailure } from '../../src/kafka/requests/connection.js'
-import type { ManualClock } from '../../src/testing/clock.js'
 
 /** A request as it came. */
 export interface SeenRequest<A extends ApiName = ApiName> {
@@ -57,14 +57,14 @@ export const unreachable: Failing = { fails: 'unreachable', written: false }
 export class ScriptedConnection implements ClusterConnection {
   readonly seen: SeenRequest[] = []
   readonly resets: { readonly node: number | 'seed'; readonly channel: ChannelName }[] = []
-  readonly #runtime: ManualClock
+  readonly #runtime: Runtime
   readonly #behind: ClusterConnection | undefined
   readonly #steps = new Map<ApiName, Step<ApiName>[]>()
   readonly #standing = new Map<ApiName, Step<ApiName>>()
   readonly #pending = new Set<Pending>()
   #closed = false
 
-  constructor(runtime: ManualClock, behind?: ConnectableCluster) {
+  constructor(runtime: Runtime, behind?: ConnectableCluster) {
     this.#runtime = runtime
     this.#behind = behind?.connectCluster(runtime)
   }

@@ -1,10 +1,12 @@
 /** Dead standbys leave the queue, and live ones keep their places. The simulation's story of a queue adds random faults. */
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { type ClientOptions, decodeKey } from '../../../src/index.js'
 import { RequestFailure } from '../../../src/kafka/requests/connection.js'
 import { silentLogger } from '../../support/logger.js'
 import { clock, cluster, durationOf, newClient, pause, record, useCluster, withDelays } from '../../support/memory.js'
+import { ScriptedConnection } from '../../support/scripted-connection.js'
+import { SimulatedProcess } from '../../support/simulated-process.js'
 import { probedClient } from '../probed-client.js'
 
 const role = 'controller'
@@ -178,6 +180,41 @@ test.each([-3_600_000, 3_600_000])(
     expect(await queue()).toEqual(['live'])
   },
 )
+
+describe.each([-3_600_000, 3_600_000])("after the brokers' clocks have jumped by %s ms", (ms) => {
+  function jump(): void {
+    for (const { id } of cluster.nodes) cluster.setBrokerClock(id, ms)
+  }
+
+  test('a standby that was suspended for 25 s keeps its place', async () => {
+    const { roster } = await lead()
+    const runtime = new SimulatedProcess('sleeper', clock, { seed: 1, wallOffsetMs: 0 })
+    const link = cluster.link()
+    const connection = new ScriptedConnection(runtime, link)
+    // A sign that is due only at the lease of the removal then comes too late.
+    connection.always('Produce', (_, pass) => pause(100).then(pass))
+    await standby('sleeper', { runtime, kafka: { connectCluster: () => connection } })
+    await clock.advanceUntil(() => signs().length === 2, 30_000)
+    await clock.advance(500)
+    const [{ offset } = { offset: -1n }] = await roster()
+    runtime.suspend()
+    link.cut()
+    jump()
+    await clock.advance(25_000)
+    runtime.wake()
+    link.heal()
+    await clock.advance(60_000)
+    expect(await roster()).toMatchObject([{ offset }])
+  })
+
+  test('a new standby gives only one sign before the next lease', async () => {
+    await lead()
+    jump()
+    await standby('live')
+    await clock.advance(5_000)
+    expect(signs()).toHaveLength(1)
+  })
+})
 
 test.each([500, 7_000])('a leader whose transactions of %s ms follow each other removes a dead standby', async (ms) => {
   cluster.createTopic('orders')
