@@ -278,7 +278,8 @@ const lossReports: {
     if (outcome !== 'skipped') return
     const [first, last] = [dueAt, lastDueAt].map((at) => dateOf(at).toISOString())
     const times = first === last ? `time ${first}` : `times from ${first} to ${last}`
-    warn({ role }, `The job '${role}' did not run for its due ${times}. See its option missed`, 'skipped-run')
+    const message = `The job '${role}' did not run for its due ${times}. Its option \`missed\` says whether one run makes up for missed times`
+    warn({ role }, message, 'skipped-run')
   },
   'unreadable-record'(record, warn) {
     const { topic = 'the coordination topic', partition, offset, reason } = record

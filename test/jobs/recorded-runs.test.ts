@@ -268,7 +268,7 @@ test('a run whose term begins while the list is read is listed as running', asyn
 
 test('the warning about a third attempt carries the role', async () => {
   for (const id of ['a', 'b', 'c']) killProcess(await start(id, untilStopped, { leaseMs: 3_000 }))
-  expect(warnings).toContainEqual(warning(/begins attempt 3/))
+  expect(warnings).toContainEqual(warning(/begins attempt 3.*outage of Kafka/))
 })
 
 test('a schedule warns each time that the clock is set back', async () => {

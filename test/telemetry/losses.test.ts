@@ -59,7 +59,7 @@ test('a job prints the due times that an outage has made it miss', async () => {
   await until(() => due.length === 2, 70_000)
   const [first, last] = [(due[0] ?? 0) + 60_000, (due[1] ?? 0) - 60_000].map((at) => new Date(at).toISOString())
   expect(printed.filter((line) => line.startsWith('The job'))).toEqual([
-    `The job 'report' did not run for its due times from ${first} to ${last}. See its option missed`,
+    `The job 'report' did not run for its due times from ${first} to ${last}. Its option \`missed\` says whether one run makes up for missed times`,
   ])
 })
 
