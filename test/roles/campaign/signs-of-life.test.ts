@@ -216,6 +216,24 @@ describe.each([-3_600_000, 3_600_000])("after the brokers' clocks have jumped by
   })
 })
 
+test('a standby keeps its place through a cut of 27 s, after the leader has read one lease late', async () => {
+  const { client, connection } = probedClient('leader', { leaseMs: 23_000 })
+  await clock.settle(client.acquire(role))
+  const { link } = await standby('live', { leaseMs: 23_000 })
+  const roster = async () => (await clock.settle(client.describe(role))).roster
+  const [{ offset } = { offset: -1n }] = await roster()
+  await clock.advanceUntil(() => signs().length === 2, 30_000)
+  await clock.advance(1_000)
+  // The next lease comes within 8 s of the sign, and so asks for none. The leader reads it after those 8 s.
+  connection.always('Fetch', (_, pass) => pass().then((response) => pause(1_000).then(() => response)))
+  await clock.advance(12_000)
+  link.cut()
+  await clock.advance(27_000)
+  link.heal()
+  await clock.advance(30_000)
+  expect(await roster()).toMatchObject([{ offset }])
+})
+
 test.each([500, 7_000])('a leader whose transactions of %s ms follow each other removes a dead standby', async (ms) => {
   cluster.createTopic('orders')
   const { leadership, queue } = await lead()
