@@ -217,10 +217,9 @@ describe.each([-3_600_000, 3_600_000])("after the brokers' clocks have jumped by
 })
 
 test('a standby keeps its place through a cut of 27 s, after the leader has read one lease late', async () => {
-  const { client, connection } = probedClient('leader', { leaseMs: 23_000 })
-  await clock.settle(client.acquire(role))
+  const connection = new ScriptedConnection(clock, cluster)
+  const { roster } = await lead({ leaseMs: 23_000, kafka: { connectCluster: () => connection } })
   const { link } = await standby('live', { leaseMs: 23_000 })
-  const roster = async () => (await clock.settle(client.describe(role))).roster
   const [{ offset } = { offset: -1n }] = await roster()
   await clock.advanceUntil(() => signs().length === 2, 30_000)
   await clock.advance(1_000)
