@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 import { startDevBroker } from '../../src/testing/index.js'
-import { freePorts } from '../support/free-ports.js'
+import { freePort } from '../support/free-ports.js'
 import { projectPath } from '../support/project-root.js'
 import { endRunningAfterEach, mandate } from './mandate.js'
 
@@ -50,7 +50,7 @@ test('an IPv6 address is reached by the flag, by each variable and by a properti
 })
 
 test('doctor prints the failure of each address of a name', async () => {
-  const [port] = await freePorts(1)
+  const port = await freePort()
   const resolver = pathToFileURL(projectPath('build/test/cli/programs/two-addresses.js'))
   const { code, stderr } = await mandate(['doctor', '--brokers', `localhost:${port}`], {
     environment: { NODE_OPTIONS: `--import=${resolver.href}` },

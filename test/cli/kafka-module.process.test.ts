@@ -7,7 +7,7 @@ import ts from 'typescript'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { modulePathOf, sourceOfModule } from '../../src/cli/settings/kafka-module.js'
 import { startDevBroker } from '../../src/testing/index.js'
-import { freePorts } from '../support/free-ports.js'
+import { freePort } from '../support/free-ports.js'
 import { mandate, startMandate } from './mandate.js'
 import { nextOf, startWrapped, storyOf } from './wrapped.js'
 
@@ -102,7 +102,7 @@ test('a later error of the module stops the command of `run` in order, and frees
 })
 
 test('an unreachable broker of a module ends with 6', async () => {
-  const [port] = await freePorts(1)
+  const port = await freePort()
   const environment = { MANDATE_KAFKA_MODULE: moduleOf(`export default { brokers: '127.0.0.1:${port}' }`) }
   const { code, stderr } = await mandate(['roles'], { environment })
   expect([code, stderr]).toEqual([6, expect.stringContaining(`Kafka at 127.0.0.1:${port} did not respond`)])

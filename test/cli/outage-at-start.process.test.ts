@@ -1,8 +1,9 @@
 /** `mandate run` while Kafka is away at its start: a service waits for it, and a single run does not. */
 import { once } from 'node:events'
-import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { createServer, type Socket } from 'node:net'
 import { describe, expect, type TestContext, test } from 'vitest'
 import { startDevBroker } from '../../src/testing/index.js'
+import { freePort } from '../support/free-ports.js'
 import { type Running, startMandate } from './mandate.js'
 
 /** What the broker's port does with a connection. Undefined: nobody listens. */
@@ -27,13 +28,12 @@ async function runDuring(
     sockets.add(socket.on('error', () => undefined))
     outages[outage]?.(socket)
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const { port } = server.address() as AddressInfo
+  const port = await freePort()
+  if (outage !== 'refused') await once(server.listen(port, '127.0.0.1'), 'listening')
   const end = (): Promise<unknown> => {
     for (const socket of sockets) socket.destroy()
     return new Promise((resolve) => server.close(resolve))
   }
-  if (outage === 'refused') await end()
   const running = startMandate(['run', 'orders', '-b', `127.0.0.1:${port}`, ...flags, '--', 'echo', 'ran'])
   onTestFinished(async () => {
     running.process.kill('SIGKILL')
@@ -109,7 +109,7 @@ describe.concurrent('Kafka is away at the start', () => {
     const running = await runDuring('refused', flags.split(' ').filter(Boolean), context)
     const { code, stderr } = await running.finished
     const last = stderr.trim().split('\n').at(-1)
-    expect(code).toBe(6)
+    expect(code, stderr).toBe(6)
     expect(last).toContain(`did not respond within ${seconds} s`)
     expect(last?.match(/check that Kafka/gi)).toHaveLength(1)
   })

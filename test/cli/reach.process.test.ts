@@ -7,6 +7,7 @@ import { openKafka } from '../../src/cli/kafka.js'
 import { reachCluster } from '../../src/cli/reach.js'
 import { type ClientOptions, CoordinationClient } from '../../src/index.js'
 import { startDevBroker } from '../../src/testing/index.js'
+import { freePort } from '../support/free-ports.js'
 
 const undo: (() => unknown)[] = []
 afterEach(async () => {
@@ -55,15 +56,14 @@ test('a silent broker at the head of the list does not hide the others', async (
 })
 
 test('a Kafka that starts late is waited for as long as asked, and the user is told', async () => {
-  const first = await startDevBroker()
-  const [address = ''] = first.bootstrap
-  await first.close()
+  const port = await freePort()
+  const address = `127.0.0.1:${port}`
   let reaching: Promise<CoordinationClient> | undefined
   const told = await new Promise((resolve) => {
     reaching = reach([address], 600_000, resolve)
   })
   expect(told).toMatch(/did not respond within 0.2 s.* trying$/)
-  const late = await startDevBroker({ port: Number(address.split(':')[1]) })
+  const late = await startDevBroker({ port })
   undo.push(() => late.close())
   expect((await (await reaching)?.describe('orders'))?.state).toBe('vacant')
 })

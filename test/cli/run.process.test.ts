@@ -2,6 +2,7 @@
 import { afterEach, expect, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
 import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
+import { freePort } from '../support/free-ports.js'
 import { endRunningAfterEach, mandate, startMandate } from './mandate.js'
 
 const undo: (() => Promise<void>)[] = []
@@ -33,14 +34,13 @@ test('a resignation that nobody confirms is explained, and ends with the lease',
 })
 
 test('waits for a Kafka that starts after it, with --wait-ms', async () => {
-  const first = await startDevBroker()
-  const [address = ''] = first.bootstrap
-  await first.close()
+  const port = await freePort()
+  const address = `127.0.0.1:${port}`
   const running = startMandate(['run', 'orders', '-b', address, '--wait-ms', '600000', '--', 'echo', 'ran'])
   await new Promise<void>((resolve) => {
     running.process.stderr?.on('data', (text: string) => String(text).includes('Still trying') && resolve())
   })
-  await start(Number(address.split(':')[1]))
+  await start(port)
   expect(await running.finished).toMatchObject({ code: 0, stdout: 'ran\n' })
 })
 

@@ -8,6 +8,7 @@ import { type ClientOptions, CoordinationClient } from '../../src/index.js'
 import { openKafkaConnection } from '../../src/kafka/wire/connection.js'
 import { MemoryCluster, startDevBroker } from '../../src/testing/index.js'
 import { selfSignedCertificate } from '../support/certificate.js'
+import { freePort } from '../support/free-ports.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { silentLogger, warningsTo } from '../support/logger.js'
 import { brokerAdvertising, listening, wrongAddresses } from '../support/wrong-addresses.js'
@@ -59,7 +60,7 @@ describe('advertised.listeners', () => {
   })
 
   test('is not blamed for a listed address, or for one that has worked', async () => {
-    const broker = await devBroker()
+    const broker = await devBroker(await freePort())
     const ask = askerOf({ brokers: broker.address })
     await ask(broker.address)
     await broker.close()

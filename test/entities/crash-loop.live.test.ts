@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { defineEntity } from '../../src/entities/index.js'
 import { Child } from '../support/child.js'
-import { freePorts } from '../support/free-ports.js'
+import { freePort } from '../support/free-ports.js'
 import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { useLiveClients } from '../support/live.js'
 import type { Task } from './programs/fragile.js'
@@ -14,8 +14,8 @@ describeWithKafka(
     const newClient = useLiveClients(cluster)
 
     test('dies three times of one call, and then serves again', async () => {
-      const [[port], fleet, secret] = [
-        await freePorts(1),
+      const [port, fleet, secret] = [
+        await freePort(),
         freshName('fragile'),
         'a secret that all pods of this test share',
       ]

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { SchemaRegistry } from '@kafkajs/confluent-schema-registry'
 import { expect, onTestFinished, test } from 'vitest'
-import { freePorts } from '../support/free-ports.js'
+import { freePort } from '../support/free-ports.js'
 import { createTopics, recordOf } from '../support/input-topic.js'
 import { clock, cluster, record, values, written } from '../support/memory.js'
 import { served, useAccounts } from './accounts.js'
@@ -30,7 +30,7 @@ test.each(['Confluent', 'fetch'])(
         .writeHead(url?.endsWith(`/${unknownId}`) ? 404 : 200, { 'content-type': 'application/json' })
         .end(JSON.stringify({ schema }))
     })
-    const [port] = await freePorts(1)
+    const port = await freePort()
     const host = `http://127.0.0.1:${port}`
     const listen = () => once(server.listen(port, '127.0.0.1'), 'listening')
     const close = () => server.close().closeAllConnections()

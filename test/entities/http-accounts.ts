@@ -3,7 +3,7 @@ import { onTestFinished } from 'vitest'
 import type { ConnectOptions, ServeOptions } from '../../src/entities/index.js'
 import type { ClientOptions } from '../../src/index.js'
 import { driven } from '../fleet/routing/http-members.js'
-import { freePorts } from '../support/free-ports.js'
+import { freePort } from '../support/free-ports.js'
 import { clock, type WatchedClient, watchedClient } from '../support/memory.js'
 import { Account, type Accounts, leaseMs } from './accounts.js'
 
@@ -34,6 +34,6 @@ export function httpCaller(options: Partial<ConnectOptions> = {}): Accounts {
 }
 
 export async function freeAddress(): Promise<string> {
-  const [port] = await freePorts(1)
+  const port = await freePort()
   return `http://127.0.0.1:${port}`
 }

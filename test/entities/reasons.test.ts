@@ -1,10 +1,11 @@
 /** The errors of real `fetch` calls keep their reason in calls, messages, timers, feeds, health and warnings. */
 import { once } from 'node:events'
 import { createServer as createTlsServer } from 'node:https'
-import { type AddressInfo, createServer, type Server } from 'node:net'
+import { createServer, type Server } from 'node:net'
 import { describe, expect, test } from 'vitest'
 import type { FailedMethod, MethodTurn } from '../../src/entities/index.js'
 import { selfSignedCertificate } from '../support/certificate.js'
+import { freePort } from '../support/free-ports.js'
 import { createTopics, write } from '../support/input-topic.js'
 import { clock, cluster, record, values } from '../support/memory.js'
 import {
@@ -21,9 +22,8 @@ import {
 useAccounts()
 
 async function fetchError(server: Server, origin: string, isClosed = false): Promise<unknown> {
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  const { port } = server.address() as AddressInfo
-  if (isClosed) await once(server.close(), 'close')
+  const port = await freePort()
+  if (!isClosed) await once(server.listen(port, '127.0.0.1'), 'listening')
   const error: unknown = await fetch(`${origin}:${port}/`).catch((thrown: unknown) => thrown)
   server.close()
   return error

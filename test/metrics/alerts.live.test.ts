@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
 import { describeUnless } from '../support/describe-unless.js'
 import { eventually } from '../support/eventually.js'
-import { freePorts } from '../support/free-ports.js'
+import { freePort } from '../support/free-ports.js'
 import { describeWithKafka, freshName } from '../support/kafka-suites.js'
 import { Program } from '../support/program.js'
 import { Supervisor } from '../support/supervisor.js'
@@ -42,8 +42,6 @@ const cases = {
   migration: { does: 'returns', replicas: 2 },
 } satisfies Record<string, Case>
 const named: readonly (readonly [string, Case])[] = Object.entries(cases)
-
-const freePort = async (): Promise<number> => Number(await freePorts(1))
 
 /** Keeps a process running and scraped. */
 async function startReplica(

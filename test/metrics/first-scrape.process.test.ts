@@ -6,7 +6,7 @@ import { Registry } from 'prom-client'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { collectMetrics } from '../../src/metrics/index.js'
 import { describeUnless } from '../support/describe-unless.js'
-import { freePorts } from '../support/free-ports.js'
+import { freePort } from '../support/free-ports.js'
 import { silentLogger } from '../support/logger.js'
 import { clock, freshCluster, newClient } from '../support/memory.js'
 import { missingPrometheus, Prometheus } from './prometheus.js'
@@ -36,7 +36,7 @@ describeUnless(missingPrometheus, 'Prometheus', () => {
   test('alerts on the job of a new process only, beside a target label role', { timeout: 200_000 }, async () => {
     const ports = [await failedProcess('new', 10_000), await failedProcess('old', 24 * 3_600_000)]
     const rules = [rulesOf('alerts.yml'), requiring(['new', 'old', 'missing'])]
-    await using prometheus = new Prometheus(Number(await freePorts(1)), rules, '1s')
+    await using prometheus = new Prometheus(await freePort(), rules, '1s')
     for (const port of ports) prometheus.addTarget(port)
     await vi.waitFor(
       async () => {

@@ -8,6 +8,7 @@ import { CoordinationClient } from '../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../src/testing/index.js'
 import { selfSignedCertificate } from '../support/certificate.js'
 import { Child, compiledProgram } from '../support/child.js'
+import { freePort } from '../support/free-ports.js'
 
 /** The executable, and its arguments before the program. */
 export type Command = readonly [string, ...string[]]
@@ -18,7 +19,7 @@ export const said = (child: Child): string[] => child.events.map(({ event }) => 
 async function start([executable, ...flags]: Command, program: string, variant: string, more = {}): Promise<Child> {
   const cluster = new MemoryCluster()
   cluster.createTopic('input')
-  const broker = await startDevBroker({ cluster })
+  const broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
   const leader = new CoordinationClient({ kafka: cluster })
   await leader.acquire('taken')
   const args = [...flags, compiledProgram(`test/shutdown/programs/${program}.js`), variant]

@@ -9,7 +9,7 @@ import { MemoryCluster, startDevBroker } from '../../src/testing/index.js'
 import { eventually } from '../support/eventually.js'
 import { isLongForm, tell } from '../support/form.js'
 import { startFrameProxy } from '../support/frame-proxy.js'
-import { freePorts } from '../support/free-ports.js'
+import { freePort } from '../support/free-ports.js'
 import { ownLoopback } from '../support/own-loopback.js'
 import { Program } from '../support/program.js'
 
@@ -32,7 +32,7 @@ async function startKafka() {
 }
 
 async function startPod(brokers: readonly string[], args: string[], stopMs: number, until = /joined/): Promise<Pod> {
-  const [host, [port = 0]] = [ownLoopback(), await freePorts(1)]
+  const [host, port] = [ownLoopback(), await freePort()]
   const variables = { HOST: host, PORT: String(port), STOP_MS: String(stopMs) }
   const program = new Program('build/test/shutdown/programs/service.js', brokers, args, variables)
   onTestFinished(() => program.end())

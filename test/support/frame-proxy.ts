@@ -6,10 +6,12 @@
  * the client sent before it closed its connection still arrive, even long after. The rule for a request is chosen when the request arrives.
  * To disturb one client only, give it its own proxy. SASL works, TLS does not.
  */
+import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import { advertisesAddresses, redirectAddresses } from './frame-addresses.js'
 import { newestVersion, responseOf, type ServerProfile } from './frame-profiles.js'
+import { freePort } from './free-ports.js'
 import {
   type ApiKeyName,
   apiName,
@@ -230,17 +232,12 @@ export class FrameProxy {
     if (this.#unoffered.size > 0) throw new Error(`Sent, and not offered: ${[...this.#unoffered].join(', ')}`)
   }
 
-  #listen(broker: string): Promise<{ server: Server; port: number }> {
-    return new Promise((resolve, reject) => {
-      const server = createServer({ noDelay: true }, (client) => this.#accept(broker, client))
-      server.once('error', reject)
-      server.listen(0, '127.0.0.1', () => {
-        const address = server.address()
-        const port = typeof address === 'object' && address !== null ? address.port : 0
-        this.#addresses.push(`127.0.0.1:${port}`)
-        resolve({ server, port })
-      })
-    })
+  async #listen(broker: string): Promise<{ server: Server; port: number }> {
+    const server = createServer({ noDelay: true }, (client) => this.#accept(broker, client))
+    const port = await freePort()
+    await once(server.listen(port, '127.0.0.1'), 'listening')
+    this.#addresses.push(`127.0.0.1:${port}`)
+    return { server, port }
   }
 
   #accept(broker: string, client: Socket): void {

@@ -3,16 +3,20 @@ import { createSocket } from 'node:dgram'
 import { createServer } from 'node:net'
 
 /**
- * Ports that nobody listens on, below the ranges that systems give to outgoing connections: a client's socket must not
- * take the port of a broker that is down.
+ * A port that nobody listens on, and the first of `inRow` such ports. It lies below the ranges from which systems choose, for port 0 and for
+ * outgoing connections. So while its server is down, no other test's server or socket gets it.
  */
-export async function freePorts(count: number): Promise<readonly number[]> {
-  const ports: number[] = []
-  while (ports.length < count) {
-    const port = 14_000 + Math.floor(Math.random() * 18_000)
-    if ((await claim(port)) && (await isFree(port))) ports.push(port)
+export async function freePort(inRow = 1): Promise<number> {
+  for (;;) {
+    const first = 14_000 + Math.floor(Math.random() * 18_000)
+    let next = first
+    while (next < first + inRow && (await claim(next)) && (await isFree(next))) next += 1
+    if (next === first + inRow) return first
   }
-  return ports
+}
+
+export function freePorts(count: number): Promise<readonly number[]> {
+  return Promise.all(Array.from({ length: count }, () => freePort()))
 }
 
 /**

@@ -8,7 +8,7 @@ import { chownSync, existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, 
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { findProgram } from '../../tools/brokers/requirements.js'
-import { freePorts } from './free-ports.js'
+import { freePort } from './free-ports.js'
 
 export interface ServerKind {
   readonly name: string
@@ -168,7 +168,7 @@ export interface Server {
 export async function startServer(kind: ServerKind): Promise<Server> {
   const program = kind.find()
   if (program === undefined) throw new Error(missingServer(kind))
-  const [port = 0] = await freePorts(1)
+  const port = await freePort()
   const folder = mkdtempSync(join(tmpdir(), 'mandate-server-'))
   const removeFolder = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 10 })
   process.once('exit', removeFolder)

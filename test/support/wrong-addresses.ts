@@ -4,6 +4,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { onTestFinished } from 'vitest'
 import { converse } from '../../src/testing/dev-broker/conversation.js'
 import { MemoryCluster } from '../../src/testing/index.js'
+import { freePort } from './free-ports.js'
 import { silentLogger } from './logger.js'
 
 /** Resolves with `host:port`. */
@@ -23,12 +24,7 @@ export const wrongAddresses: Readonly<
   Record<'unresolvable' | 'refused' | 'silent' | 'closing', () => Promise<string>>
 > = {
   unresolvable: async () => 'kafka.invalid:9092',
-  refused: async () => {
-    const server = createServer()
-    const address = await listening(server)
-    await once(server.close(), 'close')
-    return address
-  },
+  refused: async () => `127.0.0.1:${await freePort()}`,
   silent: () => listening(createServer()),
   closing: () => listening(createServer((socket) => socket.destroy())),
 }

@@ -4,6 +4,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
+import { freePort } from '../../support/free-ports.js'
 import { silentLogger } from '../../support/logger.js'
 import { bareEnvironment, endRunningAfterEach, mandate, program, startMandate } from '../mandate.js'
 import { Chromium, describeWithChromium, type Page } from './chromium.js'
@@ -24,8 +25,9 @@ describeWithChromium('mandate console', () => {
   endRunningAfterEach()
 
   async function setUp() {
+    const port = await freePort()
     let cluster = new MemoryCluster()
-    let broker = await startDevBroker({ cluster, port: 0 })
+    let broker = await startDevBroker({ cluster, port })
     onTestFinished(() => broker.close())
     const [address = ''] = broker.bootstrap
     const environment = { KAFKA_BROKERS: address }
@@ -35,7 +37,7 @@ describeWithChromium('mandate console', () => {
       stopBroker: () => broker.close(),
       async startBroker(next = cluster): Promise<void> {
         cluster = next
-        broker = await startDevBroker({ cluster, port: Number(address.split(':')[1]) })
+        broker = await startDevBroker({ cluster, port })
       },
       clientOf(memberId: string, leaseMs = 30_000): CoordinationClient {
         const client = new CoordinationClient({ kafka: cluster, memberId, leaseMs, logger: silentLogger })

@@ -8,7 +8,7 @@ import type { ChannelName } from '../../../src/kafka/requests/connection.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import { selfSignedCertificate } from '../../support/certificate.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePort } from '../../support/free-ports.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { endTxnResponse, respondWithVersions, startScriptedBroker } from './scripted-broker.js'
 
@@ -62,7 +62,7 @@ test('IPv6 addresses are reached as seeds and as advertised brokers', async () =
 })
 
 test('the connection error lists the failure of every address that the host name resolves to', async () => {
-  const [port] = await freePorts(1)
+  const port = await freePort()
   const addresses = [
     { address: '::1', family: 6 },
     { address: '127.0.0.1', family: 4 },

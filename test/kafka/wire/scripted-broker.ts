@@ -5,6 +5,7 @@
  */
 import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
+import { freePort } from '../../support/free-ports.js'
 import { apiKeys, apiName, FrameSplitter, framed, isFlexible, WireReader, WireWriter } from '../../support/wire.js'
 
 export interface ScriptedRequest {
@@ -81,10 +82,8 @@ export async function startScriptedBroker(script: Script = respondWithVersions):
       }
     })
   })
-  server.listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const address = server.address()
-  if (address === null || typeof address === 'string') throw new Error('a TCP server has a port')
+  const port = await freePort()
+  await once(server.listen(port, '127.0.0.1'), 'listening')
 
   async function until<Found>(find: () => Found | undefined): Promise<Found> {
     for (;;) {
@@ -101,7 +100,7 @@ export async function startScriptedBroker(script: Script = respondWithVersions):
   }
 
   return {
-    port: address.port,
+    port,
     requests,
     sockets,
     taken: (api) =>

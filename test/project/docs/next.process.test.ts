@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { startDevBroker } from '../../../src/testing/index.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePort, freePorts } from '../../support/free-ports.js'
 import { installed } from '../../support/installed.js'
 import { failOnMistakes } from '../../support/mistakes.js'
 import { projectPath } from '../../support/project-root.js'
@@ -131,7 +131,7 @@ test('a hot reload keeps the one member, and Ctrl-C ends it', async () => {
   await using broker = await startDevBroker()
   await using client = new CoordinationClient({ kafka: { brokers: broker.bootstrap.join() } })
   const fleet = new Fleet({ client, name: 'accounts' })
-  const server = run(develop, broker.bootstrap, (await freePorts(1))[0])
+  const server = run(develop, broker.bootstrap, await freePort())
   await expectMembers(fleet, [server])
   await expect.poll(() => deposit(server, 'carol', 'a'), longWait).toEqual({ balance: 25 })
   const route = 'app/accounts/[name]/route.js'

@@ -12,7 +12,7 @@ import { requiring, rulesOf } from '../../metrics/rules.js'
 import { describeUnless } from '../../support/describe-unless.js'
 import { eventually } from '../../support/eventually.js'
 import { tell } from '../../support/form.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePort } from '../../support/free-ports.js'
 import { describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { makeTopics } from '../../support/topics.js'
@@ -229,7 +229,7 @@ async function withServices(
       await services.at(-1)?.settled()
     }
     const rules = [rulesOf('alerts.yml'), requiring(services.map(({ role }) => role)), ownRules]
-    await using prometheus = new Prometheus(Number(await freePorts(1)), rules)
+    await using prometheus = new Prometheus(await freePort(), rules)
     for (const { port } of services.flatMap(({ replicas }) => replicas)) prometheus.addTarget(port)
     await eventually(async () => (await prometheus.query('mandate_held')).length === 2 * services.length)
     await use(services, prometheus)

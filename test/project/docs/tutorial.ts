@@ -12,13 +12,13 @@ import { basename, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { expect, onTestFinished } from 'vitest'
-import { freePorts } from '../../support/free-ports.js'
+import { freePort } from '../../support/free-ports.js'
 import { failOnMistakes } from '../../support/mistakes.js'
 import { packed } from '../install/packed.js'
 
 /** Follows the page within a test. Resolves with the real numbers of the terms that the page shows. */
 export async function followTutorial(page: string): Promise<readonly number[]> {
-  const [port] = await freePorts(1)
+  const port = await freePort()
   const text = page
     // An install by name would test the last release in place of this checkout.
     .replace(/^\$ npm install mandate$/m, '$ npm install ../mandate/mandate-*.tgz')

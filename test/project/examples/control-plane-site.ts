@@ -10,7 +10,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest'
 import { deferred } from '../../../src/base/deferred.js'
 import { eventually } from '../../support/eventually.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePort } from '../../support/free-ports.js'
 import { sectionOf } from '../docs/pages.js'
 import { packed } from '../install/packed.js'
 
@@ -124,7 +124,7 @@ export async function startNetwork(): Promise<{ readonly url: string; holdNext()
       () => response.destroy(),
     )
   })
-  const [port] = await freePorts(1)
+  const port = await freePort()
   await once(server.listen(port, '127.0.0.1'), 'listening')
   onTestFinished(() => server.close().closeAllConnections())
 

@@ -3,7 +3,7 @@ import { rmSync, writeFileSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import { startDevBroker } from '../../../src/testing/index.js'
 import { eventually } from '../../support/eventually.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePort } from '../../support/free-ports.js'
 import { ownLoopback } from '../../support/own-loopback.js'
 import { Program } from '../../support/program.js'
 import { projectPath } from '../../support/project-root.js'
@@ -12,7 +12,7 @@ import { accountModule, recipeOf, whileRunning } from '../docs/recipe-trial.js'
 test('the wallet of the guide turns errors into statuses, and stops', async () => {
   const code = recipeOf('service.md', '## Call entities from Express')
   await using broker = await startDevBroker()
-  const [host, [port = 0]] = [ownLoopback(), await freePorts(1)]
+  const [host, port] = [ownLoopback(), await freePort()]
   // Beside the compiled sources, where the package is found by its name.
   const file = `build/wallet-${port}.mjs`
   writeFileSync(projectPath(file), code.replace("import { Account } from './account.mjs'", accountModule()))

@@ -4,6 +4,7 @@
 import { describe, expect, test } from 'vitest'
 import { startDevBroker } from '../../../src/testing/index.js'
 import { isLongForm, testWhere } from '../../support/form.js'
+import { freePort } from '../../support/free-ports.js'
 import { describeWithKafka } from '../../support/kafka-suites.js'
 import { Program } from '../../support/program.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
@@ -17,7 +18,7 @@ describe('the first program on a dev broker', () => {
   })
 
   testWhere(isLongForm, 'leads again after an outage longer than its lease', async () => {
-    await using broker = await startDevBroker()
+    await using broker = await startDevBroker({ port: await freePort() })
     const program = new Program('examples/first.mjs', broker.bootstrap)
     try {
       await program.line(/^sent: hello 1,/)

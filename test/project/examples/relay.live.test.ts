@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { eventually } from '../../support/eventually.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePort } from '../../support/free-ports.js'
 import { readByJava } from '../../support/java.js'
 import { describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { LiveClients } from '../../support/live.js'
@@ -24,7 +24,7 @@ const messageOf = (seq: number): string => bad.get(seq) ?? tick(seq)
 
 /** A source that pushes whether or not the relay reads. The path of a connection names its replica. */
 async function startFeed() {
-  const [port = 0] = await freePorts(1)
+  const port = await freePort()
   const server = new WebSocketServer({ host: '127.0.0.1', port })
   onTestFinished(() => server.close())
   await once(server, 'listening')

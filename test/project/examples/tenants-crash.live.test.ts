@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { eventually } from '../../support/eventually.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePort } from '../../support/free-ports.js'
 import { describeWithKafka, freshName } from '../../support/kafka-suites.js'
 import { ownLoopback } from '../../support/own-loopback.js'
 import { Program } from '../../support/program.js'
@@ -15,7 +15,7 @@ describeWithKafka('the example of tenants', { nodes: 1, transactionVersion: 2 },
   async function startPod(name: string) {
     const proxy = await startFrameProxy(cluster().bootstrap)
     onTestFinished(() => proxy.close())
-    const [host, [port]] = [ownLoopback(), await freePorts(1)]
+    const [host, port] = [ownLoopback(), await freePort()]
     const variables = { SERVICE: topic, POD_NAME: name, POD_IP: host, PORT: String(port) }
     const program = new Program('examples/tenants/service.mjs', proxy.bootstrap, [], variables)
     onTestFinished(() => program.end())

@@ -9,7 +9,7 @@ import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
 import { eventually } from '../../support/eventually.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePort } from '../../support/free-ports.js'
 import { ownLoopback } from '../../support/own-loopback.js'
 import { Program } from '../../support/program.js'
 import { readCommittedLog } from '../../support/raw-log.js'
@@ -74,7 +74,7 @@ export async function startPod(
   stopMs: number,
   readyPath = '/ready',
 ): Promise<Pod> {
-  const [host, [port = 0]] = [ownLoopback(), await freePorts(1)]
+  const [host, port] = [ownLoopback(), await freePort()]
   const program = new Program(path, brokers, [], {
     POD_NAME: name,
     POD_IP: host,
@@ -160,7 +160,7 @@ const allowedFailure = /^(?:ECONNREFUSED|ECONNRESET|EPIPE) at the stopping pod/
 /** Resolves with what both pods have printed. What `connectTo` opens at a pod must not hold up its stop. */
 export async function tryWallet(path: string, connectTo?: (pod: Pod) => Promise<void>): Promise<string> {
   const cluster = new MemoryCluster({ brokers: 3 })
-  const broker = await startDevBroker({ cluster })
+  const broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
   onTestFinished(() => broker.close())
   await makeTopics(broker.bootstrap, [{ topic: 'debits', numPartitions: 3, replicationFactor: 1 }])
   // The stop of a has to end before its timeout, and that of b by it.

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { startCluster } from '../../../tools/brokers/cluster.js'
 import { eventually } from '../../support/eventually.js'
 import { rounds, tell } from '../../support/form.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePort } from '../../support/free-ports.js'
 import { describeWithBrokers } from '../../support/kafka-suites.js'
 import { LiveClients } from '../../support/live.js'
 
@@ -35,7 +35,7 @@ describeWithBrokers('a new broker', () => {
   const starts = Array.from({ length: rounds(1, 10) }, (_, index) => index + 1)
 
   test.each(starts)('lets the first tryAcquire and runOncePer succeed, start %d', async () => {
-    const [port = 0] = await freePorts(1)
+    const port = await freePort()
     startBroker(port)
     await eventually(() => connectOnce(port))
 

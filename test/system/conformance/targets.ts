@@ -16,6 +16,7 @@ import type { ClusterTimings } from '../../../src/testing/memory/timings.js'
 import type { KafkaCluster, KafkaKind } from '../../../tools/brokers/cluster.js'
 import { chosenKafkaVersion } from '../../../tools/brokers/versions.js'
 import { isLongForm } from '../../support/form.js'
+import { freePort } from '../../support/free-ports.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import {
   coordinatorPartition,
@@ -79,7 +80,7 @@ export const devBrokerKinds: readonly ModelKind[] = modelShapes.map((facts) => (
   start: async () => {
     const { brokers, transactionVersion } = facts
     const cluster = new MemoryCluster({ brokers, transactionVersion, timings: { timeoutScanMs } })
-    const devBroker = await startDevBroker({ cluster })
+    const devBroker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
     const sockets = socketParts(devBroker.bootstrap)
     return {
       facts,

@@ -1,12 +1,12 @@
 /** Health over real sockets: a gateway whose connections to Kafka fall silent, and a forwarded request that breaks. */
 import { once } from 'node:events'
 import { createServer, type RequestListener, type Server } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { type ClientOptions, CoordinationClient } from '../../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
 import { startFrameProxy } from '../../support/frame-proxy.js'
+import { freePort } from '../../support/free-ports.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { silentLogger } from '../../support/logger.js'
 import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
@@ -14,10 +14,11 @@ import { unmeasuredRuntime } from '../../support/unmeasured-runtime.js'
 const patiently = { timeout: 60_000, interval: 200 }
 
 async function listen(listener: RequestListener): Promise<{ server: Server; address: string }> {
-  const server = createServer(listener).listen(0, '127.0.0.1')
+  const port = await freePort()
+  const server = createServer(listener).listen(port, '127.0.0.1')
   onTestFinished(() => void server.close().closeAllConnections())
   await once(server, 'listening')
-  return { server, address: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }
+  return { server, address: `http://127.0.0.1:${port}` }
 }
 
 function fleetOf(options: ClientOptions, address?: string): Fleet {

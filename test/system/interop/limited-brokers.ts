@@ -6,7 +6,7 @@ import type { KafkaOptions } from '../../../src/index.js'
 import { type KafkaClusterOptions, startCluster } from '../../../tools/brokers/cluster.js'
 import { startDelayingProxy } from '../../../tools/brokers/delaying-proxy.js'
 import { selfSignedCertificate } from '../../support/certificate.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePort } from '../../support/free-ports.js'
 import { makeTopic } from '../../support/hand-writer.js'
 import { LiveClients } from '../../support/live.js'
 import { limitNewConnections } from '../../support/quota.js'
@@ -43,7 +43,7 @@ export async function farAway(): Promise<LimitedBroker> {
   const listener = await startSlowListener(roundTripMs)
   const secured = { saslUsers: { app: sasl.password }, tlsKeystore, advertisedSaslPort: listener.port }
   const broker = await startWarm(secured).finally(() => rmSync(folder, { recursive: true }))
-  const [port = 0] = await freePorts(1)
+  const port = await freePort()
   const closeProxy = await startDelayingProxy({ port, brokerPort: broker.saslPort, brokerId: -1, roundTripMs })
   listener.target = port
   const address = `127.0.0.1:${listener.port}`

@@ -9,7 +9,7 @@ import { AclPermissionTypes } from 'kafkajs'
 import { type KafkaKind, type KafkaNode, keystoreSettings, startCluster } from '../../../tools/brokers/cluster.js'
 import { storable } from '../../support/acl-names.js'
 import { selfSignedCertificate } from '../../support/certificate.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePort } from '../../support/free-ports.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 
 export type Grant = Pick<AclEntry, 'operation' | 'resourceType' | 'resourceName' | 'resourcePatternType'>
@@ -63,7 +63,7 @@ export async function startSecuredBroker(
   const [keystore, truststore] = [join(folder, 'keystore.pem'), join(folder, 'truststore.pem')]
   writeFileSync(keystore, own.key + own.cert)
   writeFileSync(truststore, app.cert)
-  const [tlsPort] = await freePorts(1)
+  const tlsPort = await freePort()
   const cluster = await startCluster({
     ...kind,
     saslUsers: { app: password },

@@ -6,6 +6,7 @@ import type { EachBatchHandler } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
 import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
 import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
+import { freePort } from '../../support/free-ports.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
 
@@ -16,7 +17,7 @@ afterEach(async () => {
 })
 
 async function start(options: { brokers?: number; transactionVersion?: 0 | 2 } = {}): Promise<DevBroker> {
-  const broker = await startDevBroker(options)
+  const broker = await startDevBroker({ port: await freePort(options.brokers), ...options })
   cleanUps.push(() => broker.close())
   broker.cluster.createTopic('commands', { partitions: 2 })
   broker.cluster.createTopic('measurements')

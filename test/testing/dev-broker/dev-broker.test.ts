@@ -4,12 +4,11 @@ import { createServer } from 'node:net'
 import { describe, expect, test } from 'vitest'
 import { isCoordinationError } from '../../../src/index.js'
 import { startDevBroker } from '../../../src/testing/index.js'
+import { freePort } from '../../support/free-ports.js'
 import { WireConnection, WireWriter } from '../../support/wire.js'
 import { respond, ScriptedServing } from './scripted-serving.js'
 
 const nothing = Buffer.alloc(0)
-/** Below the ports of the brokers of `test/kafka/wire`, and so of those that machines give to clients: nobody has it by chance. */
-const quietPort = 10_000 + 2 * (process.pid % 2_000)
 const apiVersions = respond({ errorCode: 0, apis: [], features: new Map() })
 
 /** Options as a caller without types may give them. */
@@ -57,8 +56,9 @@ describe('startDevBroker', () => {
   })
 
   test('puts its brokers on the ports that follow the first', async () => {
-    await using broker = await startDevBroker({ port: quietPort, brokers: 2 })
-    expect(broker.bootstrap).toEqual([`127.0.0.1:${quietPort}`, `127.0.0.1:${quietPort + 1}`])
+    const port = await freePort(2)
+    await using broker = await startDevBroker({ port, brokers: 2 })
+    expect(broker.bootstrap).toEqual([`127.0.0.1:${port}`, `127.0.0.1:${port + 1}`])
   })
 
   test('tells clients where its brokers listen, whatever the cluster says of itself', async () => {
@@ -99,7 +99,7 @@ describe('startDevBroker', () => {
   })
 
   test('names the port that is in use, and leaves none of its own open', async () => {
-    const taken = quietPort + 1
+    const taken = (await freePort(2)) + 1
     const holder = createServer().listen(taken, '127.0.0.1')
     await once(holder, 'listening')
     try {
@@ -123,7 +123,7 @@ describe('startDevBroker', () => {
 describe('a broker that goes down', () => {
   test('closes its connections and its port alone, and comes back on the same port', async () => {
     const cluster = new ScriptedServing(() => apiVersions, 2)
-    await using broker = await startDevBroker({ cluster })
+    await using broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
     const [first = '', second = ''] = broker.bootstrap
     const lost = await WireConnection.open(first)
     const kept = await WireConnection.open(second)
@@ -141,7 +141,7 @@ describe('a broker that goes down', () => {
 
   test('and comes back in the same moment is served', async () => {
     const cluster = new ScriptedServing(() => apiVersions)
-    await using broker = await startDevBroker({ cluster })
+    await using broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
     const [address = ''] = broker.bootstrap
     for (let round = 0; round < 20; round += 1) {
       cluster.goDown(1)
@@ -152,7 +152,7 @@ describe('a broker that goes down', () => {
 
   test('waits for its port where somebody else has it meanwhile', async () => {
     const cluster = new ScriptedServing(() => apiVersions)
-    await using broker = await startDevBroker({ cluster })
+    await using broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
     const [address = ''] = broker.bootstrap
     cluster.goDown(1)
     const holder = createServer((socket) => socket.destroy()).listen(Number(address.split(':')[1]), '127.0.0.1')
@@ -166,7 +166,7 @@ describe('a broker that goes down', () => {
   test('was down from the beginning cannot be reached until it comes up', async () => {
     const cluster = new ScriptedServing(() => apiVersions)
     cluster.goDown(1)
-    await using broker = await startDevBroker({ cluster })
+    await using broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
     const [address = ''] = broker.bootstrap
     await expect(WireConnection.open(address)).rejects.toThrow('ECONNREFUSED')
     cluster.comeBack(1)
@@ -177,7 +177,7 @@ describe('a broker that goes down', () => {
 describe('close', () => {
   test('ends connections, requests in flight and ports at once, and may be called again', async () => {
     const cluster = new ScriptedServing(() => new Promise(() => {}), 2)
-    const broker = await startDevBroker({ cluster })
+    const broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
     const connections = await Promise.all(broker.bootstrap.map((address) => WireConnection.open(address)))
     const waiting = connections.map((connection) => connection.request('ApiVersions', 0, nothing))
     await cluster.arrived(2)
@@ -192,7 +192,7 @@ describe('close', () => {
 
   test('while a broker is down leaves it down', async () => {
     const cluster = new ScriptedServing(() => apiVersions)
-    const broker = await startDevBroker({ cluster })
+    const broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
     cluster.goDown(1)
     cluster.comeBack(1)
     await broker.close()

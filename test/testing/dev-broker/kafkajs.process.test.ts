@@ -6,6 +6,7 @@ import { type Admin, CompressionTypes, ConfigResourceTypes, type Consumer, type 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
 import { hashedPartition } from '../../../src/testing/memory/string-hash.js'
+import { freePort } from '../../support/free-ports.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { readCommittedLog } from '../../support/raw-log.js'
 
@@ -14,7 +15,7 @@ let names = 0
 
 beforeAll(async () => {
   const log = (): void => undefined
-  broker = await startDevBroker({ brokers: 3, logger: { info: log, warn: log } })
+  broker = await startDevBroker({ brokers: 3, port: await freePort(3), logger: { info: log, warn: log } })
 })
 
 afterAll(async () => {

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { type AddressInfo, connect, createServer } from 'node:net'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { startDelayingProxy } from '../../../tools/brokers/delaying-proxy.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePort } from '../../support/free-ports.js'
 import { WireWriter } from '../../support/wire.js'
 
 afterEach(() => void vi.restoreAllMocks())
@@ -14,7 +14,7 @@ test.each([
 ])('a request of %s to broker 1 and its response arrive whole, after delays of %j ms', async (clientId, delays) => {
   const broker = createServer((socket) => socket.once('data', (request) => socket.end(request)))
   await once(broker.listen(0, '127.0.0.1'), 'listening')
-  const [port = 0] = await freePorts(1)
+  const port = await freePort()
   const brokerPort = (broker.address() as AddressInfo).port
   const close = await startDelayingProxy({ port, brokerPort, brokerId: 1, roundTripMs: 7 })
   onTestFinished(async () => {

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { quickCleaner } from '../../../consumer/generated-logs.js'
 import { eventually } from '../../../support/eventually.js'
 import { startFrameProxy } from '../../../support/frame-proxy.js'
-import { freePorts } from '../../../support/free-ports.js'
+import { freePort } from '../../../support/free-ports.js'
 import { readByJava } from '../../../support/java.js'
 import { describeWithOwnKafka } from '../../../support/kafka-suites.js'
 import { readCommittedLog } from '../../../support/raw-log.js'
@@ -32,7 +32,7 @@ describeWithOwnKafka(
       const folder = mkdtempSync(join(tmpdir(), 'mandate-wallets-'))
       onTestFinished(() => rmSync(folder, { recursive: true }))
       const note = openJournal(folder, 'test')
-      const [port = 0] = await freePorts(1)
+      const port = await freePort()
       await makeWalletTopics(bootstrap, 100)
       const proxy = await startFrameProxy(bootstrap)
       await using pod = new Pod({ program: 'wallet-pod', name: 'pod', folder, note, leaseMs: 5_000, idMs, port, proxy })
