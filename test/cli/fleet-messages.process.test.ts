@@ -178,7 +178,7 @@ test.each([
   expect(await run(typed)).toMatchObject(outcome)
 })
 
-test('fleet forget erases an entity with its timers and messages, and says when it knows no outcome', async () => {
+test('fleet forget erases an entity with its timers and messages, and fails if it knows no outcome', async () => {
   const durable = { initial: () => ({}), partitions: 1, receive: () => undefined, migrations: [(old: object) => old] }
   const fleet = new Fleet({ client, name: 'customers', placement: 'partition', durable })
   await fleet.join()
@@ -188,14 +188,16 @@ test('fleet forget erases an entity with its timers and messages, and says when 
   })
   expect((await run('messages customers erika -o table')).stdout).toMatch(/ID +NAME +DUE.*\n.* bill /)
   expect(JSON.parse((await run('state customers erika')).stdout)).toMatchObject({ shape: 1 })
-  expect(JSON.parse((await run('forget customers erika --messages --wait-ms 60000')).stdout)).toEqual({
+  const erased = await run('forget customers erika --messages --wait-ms 60000')
+  expect(erased.code).toBe(0)
+  expect(JSON.parse(erased.stdout)).toEqual({
     ...{ schemaVersion: 1, fleet: 'customers', request: 'forget', entity: 'erika', messages: true },
     ...{ outcome: 'erased', lapsesAt: expect.any(Number) },
   })
   expect(await fleet.messages('erika')).toMatchObject({ total: 0 })
   await fleet.leave()
   expect(await run('forget customers erika --wait-ms 100')).toMatchObject({
-    code: 0,
+    code: 4,
     stdout: expect.stringContaining('"unknown"'),
     stderr: expect.stringContaining('The fleet has no member'),
   })

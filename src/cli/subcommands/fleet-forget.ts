@@ -15,7 +15,7 @@ export interface ForgetFlags extends WaitFlags {
   readonly messages?: boolean
 }
 
-/** Ends with 0 once the request is written, whatever comes of it. */
+/** Ends with 4 unless the owner confirms, because the request expires, and the entity may then stay for good. */
 export async function forgetEntity(name: string, typed: string, flags: ForgetFlags): Promise<number> {
   const output = openOutput(flags.output, 'json')
   const { fleet, entity } = namesOf(name, typed)
@@ -40,6 +40,6 @@ export async function forgetEntity(name: string, typed: string, flags: ForgetFla
       )
     }
     if (!messages) await printWaiting(client, { fleet, entity }, { timeoutMs: flags.timeoutMs })
-    return exitCodes.ok
+    return outcome === 'unknown' ? exitCodes.timedOut : exitCodes.ok
   })
 }

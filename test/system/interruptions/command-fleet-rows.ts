@@ -206,7 +206,8 @@ const entityRows: readonly Row[] = [
         const operator = start('operator')
         const fleet = ledgersOf(operator)
         await fleet.discard('alice', (await fleet.messages('alice')).messages[0]?.id ?? '')
-        await succeed(operator, () => forgetEntity('ledgers', 'bob', { ...flags, messages: true, waitMs: 1_000 }))
+        const erase = () => forgetEntity('ledgers', 'bob', { ...flags, messages: true, waitMs: 1_000 })
+        expect(await mandate(operator, erase)).toMatchObject({ status: 4 })
         operator.kill()
       },
       async operation(actor) {
