@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest'
 import { coordinationError } from '../../src/base/errors.js'
 import type { Leadership, ScheduleOptions } from '../../src/index.js'
 import { code } from '../../src/testing/memory/codes.js'
-import type { Fault } from '../../src/testing/memory/fault-rules.js'
+import type { ArrivedRequest, Fault } from '../../src/testing/memory/fault-rules.js'
 import { clock, cluster, newClient, pause, record, until, values } from '../support/memory.js'
-import { killProcess } from '../support/memory-processes.js'
+import { killProcess, startProcess } from '../support/memory-processes.js'
 import { advanceTo, attempts, type Job, replica, starts, useNight, warnings } from './nightly.js'
 
 useNight()
@@ -191,4 +191,55 @@ test.each<Fault>([notEnoughReplicas, { do: 'drop' }])('runOncePer pauses, and gi
   await advanceTo(600)
   expect([await clock.settle(leading), await attempts()]).toEqual([false, fiveStalls])
   expect((times[4] ?? 0) - (times[3] ?? 0)).toBeGreaterThan(80_000)
+})
+
+describe.each(['schedule', 'runOncePer'] as const)('a suspended machine does not shorten the pause of %s', (call) => {
+  /** The time from the end of the first attempt, which `stall` ends, to the start of the second, in whole seconds. */
+  async function pauseAfter(stall: Job, when: 'in the run' | 'in the record of its start'): Promise<number> {
+    const { client, process } = startProcess('a')
+    const suspend = (): void => {
+      process.suspend()
+      clock.setTimer(5_000, () => process.wake())
+    }
+    const times: number[] = []
+    const job: Job = async (leadership, run) => {
+      if (run.attempt > 1) return void times.push(clock.wallNow())
+      if (when === 'in the run') suspend()
+      await pause(6_000)
+      await stall(leadership, run).finally(() => times.push(clock.wallNow()))
+    }
+    if (when === 'in the record of its start') {
+      // One write opens the journal, and `schedule` stores its due time with another.
+      const start = cluster.rule(
+        { when: writesNotes, skip: call === 'schedule' ? 2 : 1 },
+        { do: 'delayAnswer', ms: 50 },
+      )
+      void start.hit().then(() => clock.setTimer(25, suspend))
+    }
+    const once = (leadership: Leadership) => client.runOncePer(leadership, 86_400_000, job)
+    if (call === 'schedule') void client.schedule('billing', '0 3 * * *', job)
+    else void client.lead('billing', once, { onError: 'retry' })
+    await until(() => times.length === 2, 200_000)
+    const [ended = 0, repeated = 0] = times
+    return Math.round((repeated - ended) / 1_000)
+  }
+
+  const writesNotes = ({ request }: ArrivedRequest): boolean =>
+    request.api === 'Produce' && request.topics.some(({ topic }) => topic.endsWith('_notes'))
+  const losesTerm: Job = async (leadership) => {
+    const rule = stallOrders({ do: 'drop' })
+    await sendOne(leadership).finally(() => rule.remove())
+  }
+
+  test('if the term lasts', async () => {
+    expect(await pauseAfter(throws(aborted), 'in the run')).toBe(10)
+  })
+
+  test('if the next term records the end', async () => {
+    expect(await pauseAfter(losesTerm, 'in the run')).toBe(10)
+  })
+
+  test('if it was suspended before the job was called', async () => {
+    expect(await pauseAfter(throws(aborted), 'in the record of its start')).toBe(10)
+  })
 })
