@@ -3,7 +3,7 @@
  * still reject, for the programs that catch the error, so only a rejection that no code handles is dropped here.
  */
 
-import { isCoordinationError } from '../base/errors.js'
+import { isCoordinationError, isRefusedCall } from '../base/errors.js'
 import { isError } from '../base/thrown.js'
 
 /** Lasts until the process exits. Every other error gets the treatment that it would get without these listeners. */
@@ -22,7 +22,7 @@ export function tolerateEndedWaits(report: (error: unknown) => void): void {
 
 /** Whether the rejected call was the work of a role or an entity, such as a write, and not only a wait. */
 export function isCutWork(error: unknown): boolean {
-  return isCoordinationError(error, 'RESIGNED') || isCoordinationError(error, 'NOT_OWNER')
+  return isCoordinationError(error, 'RESIGNED') || isCoordinationError(error, 'NOT_OWNER') || isRefusedCall(error)
 }
 
 /** A shutdown closes the client, resigns its roles and gives its entities away. */

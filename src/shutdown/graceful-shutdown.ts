@@ -13,7 +13,7 @@ const shares = { leave: 0.5, drain: 0.8, close: 0.9 }
 
 const unwindMs = 100
 const lateWorkMessage =
-  'The shutdown has refused a write or other work that went on after its role or entity was given up, and no code handled the error. Await all running work in stop(), or before the function of lead() returns'
+  'The shutdown has refused a write, a call of an entity or other late work, and no code handled the error. Await all running work in stop(), before the function of lead() returns, or before you respond to a request'
 
 /**
  * The drains that have begun, by client. The requests of one call's server need the client that another call closes.

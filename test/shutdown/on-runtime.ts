@@ -58,7 +58,7 @@ export function testWaits(command: Command): void {
 
   test.each(waits)('SIGTERM ends %s quietly', async (wait) => await expectQuietExit(await stopped(wait)))
 
-  test.each(['the writes of a leader', 'a poll that stop() does not await'])(
+  test.each(['the writes of a leader', 'a poll that stop() does not await', 'the calls of an entity', 'a late call'])(
     'SIGTERM ends %s with a warning',
     async (wait) => {
       const child = await stopped(wait)

@@ -1,6 +1,7 @@
 /** A program that waits at its top level, in the way that its argument names. Another process leads the role `taken`. */
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
+import { defineEntity } from '../../../src/entities/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient, gracefulShutdown, isCoordinationError } from '../../../src/index.js'
 import { silentLogger } from '../../support/logger.js'
@@ -27,6 +28,11 @@ async function consume(items: AsyncIterable<unknown>): Promise<void> {
 function fail(): never {
   throw new Error('A real fault')
 }
+const Counter = defineEntity({
+  name: 'tallies',
+  initial: () => ({ count: 0 }),
+  methods: { add: (state) => ++state.count },
+})
 const standBy = (): Promise<unknown> => waiting(client.acquire('taken'))
 
 const waits: Record<string, () => unknown> = {
@@ -68,6 +74,16 @@ const waits: Record<string, () => unknown> = {
       },
       stop() {},
     }),
+  'the calls of an entity': async () => {
+    const counters = await Counter.serve({ client })
+    await forEver(() => counters.get('ann').add())
+  },
+  'a late call': async () => {
+    const counters = await Counter.serve({ client })
+    await waiting(signalled)
+    await client.close()
+    void counters.get('ann').add()
+  },
   updates: async () => {
     await fleet.join()
     await forEver(async () => {
