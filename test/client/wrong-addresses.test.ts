@@ -142,12 +142,13 @@ describe('two clusters', () => {
   })
 
   test('a restarted dev broker is no finding, and the warning names that cause', async () => {
-    const first = await devBroker()
+    const port = await freePort()
+    const first = await devBroker(port)
     const warnings: string[] = []
     const client = clientOf({ kafka: { brokers: first.address }, logger: warningsTo(warnings) })
     await client.verify()
     await first.close()
-    await devBroker(Number(first.address.split(':')[1]))
+    await devBroker(port)
     expect(await clusterFindings(client)).toEqual([])
     expect(warnings).toEqual([expect.stringContaining('as when a dev broker restarts')])
   })

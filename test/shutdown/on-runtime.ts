@@ -93,8 +93,10 @@ export function testDrain(command: Command): void {
 
   async function requested(variant: string) {
     const tls = variant === 'over TLS' ? selfSignedCertificate('pod') : undefined
-    const child = await start(command, 'responder', variant, { BYTES: bytes, KEY: tls?.key, CERT: tls?.cert })
-    const port = Number((await child.next('listening')).port)
+    const port = await freePort()
+    const variables = { PORT: port, BYTES: bytes, KEY: tls?.key, CERT: tls?.cert }
+    const child = await start(command, 'responder', variant, variables)
+    await child.next('listening')
     const idle = connect(port, '127.0.0.1').on('error', () => undefined)
     await once(idle.resume(), 'connect')
     const socket = tls ? connectSecurely(port, '127.0.0.1', { ca: tls.cert }) : connect(port, '127.0.0.1')

@@ -1,11 +1,11 @@
 /** Each way to reach a member at an IPv6 address. A URL has brackets around that address, and a socket has none. */
 import { once } from 'node:events'
-import { createServer } from 'node:http'
 import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import { useAccounts } from '../../entities/accounts.js'
 import { httpCaller, httpMember, secret } from '../../entities/http-accounts.js'
-import { call, driven, listen, ownerAndOther, stopListening } from './http-members.js'
+import { freePort } from '../../support/free-ports.js'
+import { call, driven, ownerAndOther } from './http-members.js'
 
 useAccounts()
 
@@ -36,9 +36,7 @@ test('forwardUpgrade reaches the owner', async () => {
 })
 
 test('a call reaches the listener of serve', async () => {
-  const placeholder = createServer()
-  const address = await listen(placeholder, host)
-  stopListening(placeholder)
+  const address = `http://[${host}]:${await freePort()}`
   await httpMember({ address, secret })
   expect(await driven(httpCaller({ secret }).get('carol').deposit(5))).toBe(5)
 })

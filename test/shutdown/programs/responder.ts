@@ -1,13 +1,12 @@
 /** A server whose handler responds only well after SIGTERM. The argument names a variant. */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
-import type { AddressInfo } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import { CoordinationClient, gracefulShutdown } from '../../../src/index.js'
 
 const [variant] = process.argv.slice(2)
 const { KAFKA_BROKERS: brokers = '', KEY: key, CERT: cert, BYTES } = process.env
-const say = (event: string, fields = {}): void => console.log(JSON.stringify({ event, ...fields }))
+const say = (event: string): void => console.log(JSON.stringify({ event }))
 const client = new CoordinationClient({ kafka: { brokers } })
 const server = key === undefined ? createServer() : createSecureServer({ key, cert })
 const timeoutMs = variant === 'endless' ? 1_000 : 3_600_000
@@ -30,4 +29,4 @@ async function handle({ socket }: IncomingMessage, response: ServerResponse): Pr
 
 if (variant !== 'older than the call') arm()
 server.on('request', (request, response) => void handle(request, response))
-server.listen(0, '127.0.0.1', () => say('listening', { port: (server.address() as AddressInfo).port }))
+server.listen(Number(process.env.PORT), '127.0.0.1', () => say('listening'))
