@@ -95,6 +95,11 @@ export function longestSince(runtime: Runtime, { monotonic, wall }: Instant): nu
   return Math.max(runtime.monotonicNow() - monotonic, runtime.wallNow() - wall)
 }
 
+/** How long the machine may have been suspended since that instant, in ms. The monotonic clock misses that time. */
+export function suspendedSince(runtime: Runtime, { monotonic, wall }: Instant): number {
+  return Math.max(0, runtime.wallNow() - wall - (runtime.monotonicNow() - monotonic))
+}
+
 /** The longest that a timeout of Node can be. */
 export const longestTimeoutMs: number = 2 ** 31 - 1
 
