@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { afterEach, expect, test } from 'vitest'
 import { MemoryCluster, startDevBroker } from '../../src/testing/index.js'
-import { freePort } from '../support/free-ports.js'
+import { startReservedBroker } from '../support/reserved-broker.js'
 import { respond, type Script, ScriptedServing } from '../testing/dev-broker/scripted-serving.js'
 import { endRunningAfterEach, mandate } from './mandate.js'
 
@@ -79,7 +79,7 @@ test('prints a command that changes the other settings if the cluster refuses on
 
 test('accepts the retention that `init` was given, which may not be below an hour', async () => {
   const cluster = new MemoryCluster({ brokers: 3 })
-  const broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
+  const broker = await startReservedBroker({ cluster })
   undo.push(() => broker.close())
   const brokers = ['-b', broker.bootstrap.join(',')]
   expect((await mandate(['init', ...brokers, '--delete-retention-ms', '60000'])).stderr).toContain('from 3600000')

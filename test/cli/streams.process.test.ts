@@ -13,9 +13,9 @@ import { CoordinationClient } from '../../src/index.js'
 import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
 import type { Child } from '../support/child.js'
 import { rounds } from '../support/form.js'
-import { freePort } from '../support/free-ports.js'
 import { kafkaAt } from '../support/kafkajs.js'
 import { projectPath } from '../support/project-root.js'
+import { startReservedBroker } from '../support/reserved-broker.js'
 import {
   allToldMs,
   bareEnvironment,
@@ -107,7 +107,7 @@ describe('standard error that nobody empties', () => {
   })
 
   test('keeps no command alive beyond the lease', async () => {
-    const own = await startDevBroker({ port: await freePort() })
+    const own = await startReservedBroker()
     const pipe = join(folder, 'stuck')
     execFileSync('mkfifo', [pipe])
     // Opened for reading and writing: the pipe stays open, and nobody reads it.

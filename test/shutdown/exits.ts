@@ -2,11 +2,11 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { CoordinationClient, decodeKey } from '../../src/index.js'
 import { defaultTopic } from '../../src/options/settings.js'
-import { type DevBroker, startDevBroker } from '../../src/testing/index.js'
+import type { DevBroker } from '../../src/testing/index.js'
 import { Child, type ChildEnd, compiledProgram } from '../support/child.js'
-import { freePort } from '../support/free-ports.js'
 import { silentLogger } from '../support/logger.js'
 import { headerText, readCommittedLog } from '../support/raw-log.js'
+import { startReservedBroker } from '../support/reserved-broker.js'
 import { type Command, offline, said } from './on-runtime.js'
 
 interface Stage {
@@ -23,7 +23,7 @@ interface Outcome extends ChildEnd {
 }
 
 export async function stage(brokers = 1): Promise<Stage> {
-  const broker = await startDevBroker({ brokers, port: await freePort(brokers) })
+  const broker = await startReservedBroker({ brokers })
   onTestFinished(() => broker.close())
   broker.cluster.createTopic('out')
 

@@ -5,10 +5,11 @@ import { text } from 'node:stream/consumers'
 import { connect as connectSecurely } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
 import { CoordinationClient } from '../../src/index.js'
-import { MemoryCluster, startDevBroker } from '../../src/testing/index.js'
+import { MemoryCluster } from '../../src/testing/index.js'
 import { selfSignedCertificate } from '../support/certificate.js'
 import { Child, compiledProgram } from '../support/child.js'
 import { freePort } from '../support/free-ports.js'
+import { startReservedBroker } from '../support/reserved-broker.js'
 
 /** The executable, and its arguments before the program. */
 export type Command = readonly [string, ...string[]]
@@ -19,7 +20,7 @@ export const said = (child: Child): string[] => child.events.map(({ event }) => 
 async function start([executable, ...flags]: Command, program: string, variant: string, more = {}): Promise<Child> {
   const cluster = new MemoryCluster()
   cluster.createTopic('input')
-  const broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
+  const broker = await startReservedBroker({ cluster })
   const leader = new CoordinationClient({ kafka: cluster })
   await leader.acquire('taken')
   const args = [...flags, compiledProgram(`test/shutdown/programs/${program}.js`), variant]

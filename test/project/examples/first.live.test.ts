@@ -4,10 +4,10 @@
 import { describe, expect, test } from 'vitest'
 import { startDevBroker } from '../../../src/testing/index.js'
 import { isLongForm, testWhere } from '../../support/form.js'
-import { freePort } from '../../support/free-ports.js'
 import { describeWithKafka } from '../../support/kafka-suites.js'
 import { Program } from '../../support/program.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
+import { startReservedBroker } from '../../support/reserved-broker.js'
 
 const story = 'leads, sends guarded records, and hands over when it is interrupted'
 
@@ -18,7 +18,7 @@ describe('the first program on a dev broker', () => {
   })
 
   testWhere(isLongForm, 'leads again after an outage longer than its lease', async () => {
-    await using broker = await startDevBroker({ port: await freePort() })
+    await using broker = await startReservedBroker()
     const program = new Program('examples/first.mjs', broker.bootstrap)
     try {
       await program.line(/^sent: hello 1,/)

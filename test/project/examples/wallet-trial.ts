@@ -7,12 +7,13 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { expect, onTestFinished } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient } from '../../../src/index.js'
-import { MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
+import { MemoryCluster } from '../../../src/testing/index.js'
 import { eventually } from '../../support/eventually.js'
 import { freePort } from '../../support/free-ports.js'
 import { ownLoopback } from '../../support/own-loopback.js'
 import { Program } from '../../support/program.js'
 import { readCommittedLog } from '../../support/raw-log.js'
+import { startReservedBroker } from '../../support/reserved-broker.js'
 import { makeTopics } from '../../support/topics.js'
 
 export interface Pod {
@@ -160,7 +161,7 @@ const allowedFailure = /^(?:ECONNREFUSED|ECONNRESET|EPIPE) at the stopping pod/
 /** Resolves with what both pods have printed. What `connectTo` opens at a pod must not hold up its stop. */
 export async function tryWallet(path: string, connectTo?: (pod: Pod) => Promise<void>): Promise<string> {
   const cluster = new MemoryCluster({ brokers: 3 })
-  const broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
+  const broker = await startReservedBroker({ cluster })
   onTestFinished(() => broker.close())
   await makeTopics(broker.bootstrap, [{ topic: 'debits', numPartitions: 3, replicationFactor: 1 }])
   // The stop of a has to end before its timeout, and that of b by it.

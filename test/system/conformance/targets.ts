@@ -9,14 +9,12 @@ import type { Node } from '../../../src/kafka/requests/api-table.js'
 import type { ClusterConnection } from '../../../src/kafka/requests/connection.js'
 import { openKafkaConnection } from '../../../src/kafka/wire/connection.js'
 import { ManualClock } from '../../../src/testing/clock.js'
-import { startDevBroker } from '../../../src/testing/dev-broker/dev-broker.js'
 import { MemoryCluster } from '../../../src/testing/memory/cluster.js'
 import type { ServedRequest } from '../../../src/testing/memory/served.js'
 import type { ClusterTimings } from '../../../src/testing/memory/timings.js'
 import type { KafkaCluster, KafkaKind } from '../../../tools/brokers/cluster.js'
 import { chosenKafkaVersion } from '../../../tools/brokers/versions.js'
 import { isLongForm } from '../../support/form.js'
-import { freePort } from '../../support/free-ports.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import {
   coordinatorPartition,
@@ -25,6 +23,7 @@ import {
   reorderReplicas,
   transactionState,
 } from '../../support/placement.js'
+import { startReservedBroker } from '../../support/reserved-broker.js'
 import { ContractClient } from './client.js'
 import { SocketClient } from './socket-client.js'
 import type { OtherApi, OtherClient, Target, TargetFacts } from './target.js'
@@ -80,7 +79,7 @@ export const devBrokerKinds: readonly ModelKind[] = modelShapes.map((facts) => (
   start: async () => {
     const { brokers, transactionVersion } = facts
     const cluster = new MemoryCluster({ brokers, transactionVersion, timings: { timeoutScanMs } })
-    const devBroker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
+    const devBroker = await startReservedBroker({ cluster })
     const sockets = socketParts(devBroker.bootstrap)
     return {
       facts,

@@ -5,10 +5,10 @@
 import type { EachBatchHandler } from 'kafkajs'
 import { afterEach, describe, expect, test } from 'vitest'
 import { CoordinationClient, isCoordinationError } from '../../../src/index.js'
-import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
-import { freePort } from '../../support/free-ports.js'
+import type { DevBroker } from '../../../src/testing/index.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { headerText, readCommittedLog } from '../../support/raw-log.js'
+import { startReservedBroker } from '../../support/reserved-broker.js'
 
 const cleanUps: (() => Promise<unknown>)[] = []
 
@@ -17,7 +17,7 @@ afterEach(async () => {
 })
 
 async function start(options: { brokers?: number; transactionVersion?: 0 | 2 } = {}): Promise<DevBroker> {
-  const broker = await startDevBroker({ port: await freePort(options.brokers), ...options })
+  const broker = await startReservedBroker(options)
   cleanUps.push(() => broker.close())
   broker.cluster.createTopic('commands', { partitions: 2 })
   broker.cluster.createTopic('measurements')

@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { isCoordinationError } from '../../../src/index.js'
 import { startDevBroker } from '../../../src/testing/index.js'
 import { freePort } from '../../support/free-ports.js'
+import { startReservedBroker } from '../../support/reserved-broker.js'
 import { WireConnection, WireWriter } from '../../support/wire.js'
 import { respond, ScriptedServing } from './scripted-serving.js'
 
@@ -123,7 +124,7 @@ describe('startDevBroker', () => {
 describe('a broker that goes down', () => {
   test('closes its connections and its port alone, and comes back on the same port', async () => {
     const cluster = new ScriptedServing(() => apiVersions, 2)
-    await using broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
+    await using broker = await startReservedBroker({ cluster })
     const [first = '', second = ''] = broker.bootstrap
     const lost = await WireConnection.open(first)
     const kept = await WireConnection.open(second)
@@ -141,7 +142,7 @@ describe('a broker that goes down', () => {
 
   test('and comes back in the same moment is served', async () => {
     const cluster = new ScriptedServing(() => apiVersions)
-    await using broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
+    await using broker = await startReservedBroker({ cluster })
     const [address = ''] = broker.bootstrap
     for (let round = 0; round < 20; round += 1) {
       cluster.goDown(1)
@@ -152,7 +153,7 @@ describe('a broker that goes down', () => {
 
   test('waits for its port where somebody else has it meanwhile', async () => {
     const cluster = new ScriptedServing(() => apiVersions)
-    await using broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
+    await using broker = await startReservedBroker({ cluster })
     const [address = ''] = broker.bootstrap
     cluster.goDown(1)
     const holder = createServer((socket) => socket.destroy()).listen(Number(address.split(':')[1]), '127.0.0.1')
@@ -166,7 +167,7 @@ describe('a broker that goes down', () => {
   test('was down from the beginning cannot be reached until it comes up', async () => {
     const cluster = new ScriptedServing(() => apiVersions)
     cluster.goDown(1)
-    await using broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
+    await using broker = await startReservedBroker({ cluster })
     const [address = ''] = broker.bootstrap
     await expect(WireConnection.open(address)).rejects.toThrow('ECONNREFUSED')
     cluster.comeBack(1)
@@ -177,7 +178,7 @@ describe('a broker that goes down', () => {
 describe('close', () => {
   test('ends connections, requests in flight and ports at once, and may be called again', async () => {
     const cluster = new ScriptedServing(() => new Promise(() => {}), 2)
-    const broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
+    const broker = await startReservedBroker({ cluster })
     const connections = await Promise.all(broker.bootstrap.map((address) => WireConnection.open(address)))
     const waiting = connections.map((connection) => connection.request('ApiVersions', 0, nothing))
     await cluster.arrived(2)
@@ -192,7 +193,7 @@ describe('close', () => {
 
   test('while a broker is down leaves it down', async () => {
     const cluster = new ScriptedServing(() => apiVersions)
-    const broker = await startDevBroker({ cluster, port: await freePort(cluster.nodes.length) })
+    const broker = await startReservedBroker({ cluster })
     cluster.goDown(1)
     cluster.comeBack(1)
     await broker.close()

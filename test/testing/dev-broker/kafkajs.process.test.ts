@@ -4,18 +4,18 @@
  */
 import { type Admin, CompressionTypes, ConfigResourceTypes, type Consumer, type Kafka, type KafkaConfig } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type DevBroker, startDevBroker } from '../../../src/testing/index.js'
+import type { DevBroker } from '../../../src/testing/index.js'
 import { hashedPartition } from '../../../src/testing/memory/string-hash.js'
-import { freePort } from '../../support/free-ports.js'
 import { kafkaAt } from '../../support/kafkajs.js'
 import { readCommittedLog } from '../../support/raw-log.js'
+import { startReservedBroker } from '../../support/reserved-broker.js'
 
 let broker: DevBroker
 let names = 0
 
 beforeAll(async () => {
   const log = (): void => undefined
-  broker = await startDevBroker({ brokers: 3, port: await freePort(3), logger: { info: log, warn: log } })
+  broker = await startReservedBroker({ brokers: 3, logger: { info: log, warn: log } })
 })
 
 afterAll(async () => {
