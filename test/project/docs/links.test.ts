@@ -77,6 +77,7 @@ test.each(generatedPages)('no two headings of %s share an anchor', (page) => {
 /** Links that released versions print or contain. Add links at each release. */
 const releasedLinks: readonly string[] = [
   'docs/guides/checkpoints.md',
+  'docs/guides/durable.md',
   'docs/guides/durable.md#change-the-way-of-owning',
   'docs/guides/entities.md',
   'docs/guides/fail-over.md#work-that-blocks-the-event-loop',
@@ -120,6 +121,7 @@ const releasedLinks: readonly string[] = [
   'docs/operations/runbooks.md#repair-the-layout',
   'docs/operations/runbooks.md#wedged',
   'docs/operations/security.md#when-the-first-connection-fails',
+  'docs/operations/stale-replicas.md',
   'docs/operations/stale-replicas.md#a-refused-replica',
   'docs/operations/stale-replicas.md#bring-a-broker-back',
   'docs/operations/stale-replicas.md#what-can-come-back',

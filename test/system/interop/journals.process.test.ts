@@ -1,13 +1,9 @@
 /** A message with inner calls that moves between the last release and this build, as in a rolling deploy. */
 import { pathToFileURL } from 'node:url'
 import { beforeAll, beforeEach, expect, test } from 'vitest'
-import { internalsOf } from '../../../src/client/internals.js'
 import { defineEntity, type MethodTurn } from '../../../src/entities/index.js'
-import { commandOutcome, sendCommand } from '../../../src/fleet/operate/command.js'
-import type { EntityName } from '../../../src/format/fleet/names.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { RequestFailure } from '../../../src/kafka/requests/connection.js'
-
 import { MemoryNetwork } from '../../../src/testing/memory-network.js'
 import { silentLogger } from '../../support/logger.js'
 import { clock, cluster, useCluster, withDelays } from '../../support/memory.js'
@@ -60,7 +56,6 @@ async function member(build: typeof current, memberId: string) {
   new build.MemoryNetwork().attach(client)
   const [accounts, orders] = await clock.settle(Promise.all([Account.serve({ client }), Order.serve({ client })]))
   return {
-    client,
     place: () => clock.settle(orders.get('o').place()),
     async closeAfter(ms: number) {
       await clock.advance(ms)
@@ -71,26 +66,17 @@ async function member(build: typeof current, memberId: string) {
   }
 }
 
-test('a message that the last release has left in a retry goes on, and charges only once more', async () => {
-  const old = await member(released, 'old')
-  await old.place()
-  expect(await old.closeAfter(5_000)).toBe('10 for 0')
-  const young = await member(current, 'new')
-  await clock.advance(200_000)
+test.each([
+  ['the last release', 'this build'],
+  ['this build', 'the last release'],
+] as const)('a message that %s has left in a retry goes on under %s, and charges once', async (from, to) => {
+  const builds = { 'the last release': released, 'this build': current }
+  const first = await member(builds[from], 'first')
+  await first.place()
+  expect(await first.closeAfter(5_000)).toBe('10 for 0')
+  const second = await member(builds[to], 'second')
+  // The charge's id expires, so only the stored outcome prevents a second charge.
+  await clock.advance(700_000)
   carrier.isUp = true
-  expect(await young.closeAfter(61_000)).toBe('20 for 1')
-})
-
-test('the last release neither runs nor releases a message with a journal, and this build then ends it', async () => {
-  const young = await member(current, 'new')
-  await young.place()
-  expect(await young.closeAfter(5_000)).toBe('10 for 0')
-  carrier.isUp = true
-  const old = await member(released, 'old')
-  const operator = new CoordinationClient({ kafka: cluster, runtime: clock, logger: silentLogger })
-  const place = { topic: '__coordination_fleet-orders', partition: 0, entity: 'o' as EntityName }
-  const sent = await clock.settle(sendCommand(internalsOf(operator), place, { kind: 'retry', innerCalls: 'keep' }, {}))
-  expect(await clock.settle(commandOutcome(operator, sent, new AbortController().signal))).toBe('refused')
-  expect(await old.closeAfter(700_000)).toBe('10 for 0')
-  expect(await (await member(current, 'newer')).closeAfter(5_000)).toBe('10 for 1')
+  expect(await second.closeAfter(61_000)).toBe('10 for 1')
 })

@@ -15,7 +15,7 @@ import type { AccountState, Order, OrderState, Orders, Parcel, ShopSetup } from 
 import { type Build, expectLibrary, pathIn } from './service.js'
 
 export const shopProgram = 'test/system/interop/programs/shop.js'
-export const partitions = 8
+const partitions = 8
 
 /** A line of the shipping server's log. */
 export interface Request extends Parcel {

@@ -1,13 +1,13 @@
 /**
- * A member of some fleets of accounts, on any build of the library. It answers commands, and reports each warning.
+ * A member of some fleets of accounts. It answers commands, and reports each warning.
  * With `stepMs` it also keeps changing and erasing accounts, and reports each failure.
  */
 import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
+import { Fleet } from '../../../../src/fleet/index.js'
+import { CoordinationClient } from '../../../../src/index.js'
 
 export interface TellerTask {
-  /** The URL of the build's folder `src`. */
-  readonly library: string
   readonly brokers: readonly string[]
   readonly fleets: Readonly<Record<string, 'partition' | 'here'>>
   readonly partitions: number
@@ -20,8 +20,6 @@ export type TellerCommand =
   | { readonly do: 'health' | 'list'; readonly fleet: string }
 
 const task: TellerTask = JSON.parse(process.argv[2] ?? '{}')
-const { CoordinationClient }: typeof import('../../../../src/index.js') = await import(`${task.library}/index.js`)
-const { Fleet }: typeof import('../../../../src/fleet/index.js') = await import(`${task.library}/fleet/index.js`)
 
 const say = (event: object): void => console.log(JSON.stringify(event))
 const ignore = (): void => {}

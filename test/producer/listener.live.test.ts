@@ -1,24 +1,22 @@
 /**
  * Two replicas of a listener that does not await its checkpoints relay 10,000 events through ten faults, with the default
- * lease. The last release runs the same program through the same faults, and shows that they can lose events.
+ * lease.
  */
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
 import { AclOperationTypes, AclResourceTypes, ResourcePatternTypes } from 'kafkajs'
 import { expect, onTestFinished, test } from 'vitest'
-import { CoordinationClient } from '../../../src/index.js'
-import { Child } from '../../support/child.js'
-import { eventually } from '../../support/eventually.js'
-import { tell } from '../../support/form.js'
-import { describeWithBrokers, freshName } from '../../support/kafka-suites.js'
-import { committedRecords, guardedTopic, valuesOf } from '../../support/live-member.js'
-import { type Grant, password, type SecuredBroker, startSecuredBroker } from '../security/secured-broker.js'
-import { lastRelease } from './older-build.js'
+import { CoordinationClient } from '../../src/index.js'
+import { Child } from '../support/child.js'
+import { eventually } from '../support/eventually.js'
+import { tell } from '../support/form.js'
+import { describeWithBrokers, freshName } from '../support/kafka-suites.js'
+import { committedRecords, guardedTopic, valuesOf } from '../support/live-member.js'
+import { type Grant, password, type SecuredBroker, startSecuredBroker } from '../system/security/secured-broker.js'
 import type { ListenerTask } from './programs/listener.js'
-import { type Build, expectLibrary, pathIn, prepareServices } from './service.js'
 
-const program = 'test/system/interop/programs/listener.js'
+const program = 'test/producer/programs/listener.js'
 const eventsPerFault = 1_000
 /** At this pace, the events of one fault last through the longest freeze. */
 const eventMs = 45
@@ -53,8 +51,8 @@ async function startSource() {
   return { port: (server.address() as AddressInfo).port, publishUpTo }
 }
 
-/** The two replicas of one build. They begin with a misspelt topic, which the first deploy mends. */
-async function startRelay(build: Build, broker: SecuredBroker, operator: CoordinationClient, sourcePort: number) {
+/** The two replicas begin with a misspelt topic, which the first deploy mends. */
+async function startRelay(broker: SecuredBroker, operator: CoordinationClient, sourcePort: number) {
   const [usualTopic, rareTopic] = await Promise.all([guardedTopic(broker.bootstrap), guardedTopic(broker.bootstrap)])
   const role = freshName('relay')
   const kafka = broker.bySasl({ mechanism: 'plain', username: 'app', password }) as ListenerTask['kafka']
@@ -71,11 +69,11 @@ async function startRelay(build: Build, broker: SecuredBroker, operator: Coordin
 
   async function start(topic: string = rareTopic): Promise<void> {
     const task: ListenerTask = { kafka, role, sourcePort, usualTopic, rareTopic: topic }
-    const child = Child.start(pathIn(build, program), { arguments: [JSON.stringify(task)] })
+    const child = Child.start(program, { arguments: [JSON.stringify(task)] })
     onTestFinished(async () => void (await child.kill()))
     all.push(child)
     replicas.add(child)
-    await expectLibrary(child, build)
+    await child.next('ready')
   }
 
   async function replace(replica: Child, signal: NodeJS.Signals): Promise<void> {
@@ -121,45 +119,40 @@ async function startRelay(build: Build, broker: SecuredBroker, operator: Coordin
 }
 
 describeWithBrokers('a listener that does not await its checkpoints', () => {
-  test(`loses and doubles none of 10,000 events, where ${lastRelease.version} loses some`, async () => {
-    await prepareServices(lastRelease, program)
+  test('loses and doubles none of 10,000 events', async () => {
     const broker = await startSecuredBroker({ nodes: 1, transactionVersion: 2 })
     onTestFinished(() => broker.stop())
     await using operator = new CoordinationClient({ kafka: { brokers: broker.bootstrap.join() } })
     await operator.prepareTopic({ notes: true })
     const source = await startSource()
-    const builds: readonly Build[] = ['current', lastRelease]
-    const relays = await Promise.all(builds.map((build) => startRelay(build, broker, operator, source.port)))
-    const inEach = (act: (relay: (typeof relays)[number]) => Promise<unknown>) => Promise.all(relays.map(act))
+    const relay = await startRelay(broker, operator, source.port)
 
     const freezeBroker = (ms: number) => async (): Promise<void> => {
       await broker.node.pause()
       await delay(ms)
       await broker.node.resume()
     }
-    const freezeLeader = (ms: number) => () =>
-      inEach(async (relay) => {
-        const leader = await relay.leader()
-        leader.stop()
-        await delay(ms)
-        leader.continue()
-      })
+    const freezeLeader = (ms: number) => async (): Promise<void> => {
+      const leader = await relay.leader()
+      leader.stop()
+      await delay(ms)
+      leader.continue()
+    }
     const faults: Readonly<Record<string, () => Promise<unknown>>> = {
-      'a misspelt topic': () => inEach((relay) => relay.untilFailedThrice().then(relay.deploy)),
-      'a revoked permission': () =>
-        inEach(async ({ rareGrant, untilFailedThrice }) => {
-          await broker.revoke('app', rareGrant)
-          await untilFailedThrice()
-          await broker.allow('app', [rareGrant])
-        }),
+      'a misspelt topic': () => relay.untilFailedThrice().then(relay.deploy),
+      'a revoked permission': async () => {
+        await broker.revoke('app', relay.rareGrant)
+        await relay.untilFailedThrice()
+        await broker.allow('app', [relay.rareGrant])
+      },
       'a broker that freezes for 7 s': freezeBroker(7_000),
       'a broker that freezes for 14 s': freezeBroker(14_000),
       'a broker that freezes for 25 s': freezeBroker(25_000),
       'a broker that freezes for 45 s': freezeBroker(45_000),
       'a leader that freezes for 7 s': freezeLeader(7_000),
       'a leader that freezes for 45 s': freezeLeader(45_000),
-      'kill -9': () => inEach((relay) => relay.killLeader()),
-      'a deploy': () => inEach((relay) => relay.deploy()),
+      'kill -9': relay.killLeader,
+      'a deploy': relay.deploy,
     }
 
     let published = 0
@@ -170,12 +163,10 @@ describeWithBrokers('a listener that does not await its checkpoints', () => {
       await fault().finally(() => clearInterval(timer))
       published = last
       source.publishUpTo(last)
-      await inEach((relay) => relay.untilCheckpoint(last))
-      tell(`after ${name}: ${JSON.stringify(await inEach((relay) => relay.count(last)))}`)
+      await relay.untilCheckpoint(last)
+      tell(`after ${name}: ${JSON.stringify(await relay.count(last))}`)
     }
 
-    const [current, released] = await Promise.all(relays.map((relay) => relay.count(published)))
-    expect({ published, ...current }).toEqual({ published: 10_000, lost: 0, doubled: 0 })
-    expect(released?.lost).toBeGreaterThan(0)
+    expect({ published, ...(await relay.count(published)) }).toEqual({ published: 10_000, lost: 0, doubled: 0 })
   }, 1_200_000)
 })

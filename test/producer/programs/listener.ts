@@ -1,10 +1,7 @@
-/**
- * A relay as people write it by habit: its listener does not await `send`, and the first error ends its function. It
- * imports the public entry alone, so the same compiled file runs on the build of a release.
- */
+/** A relay as people write it by habit: its listener does not await `send`, and the first error ends its function. */
 import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
-import { type ClientOptions, CoordinationClient, gracefulShutdown, type Leadership } from '../../../../src/index.js'
+import { type ClientOptions, CoordinationClient, gracefulShutdown, type Leadership } from '../../../src/index.js'
 
 export interface ListenerTask {
   readonly kafka: ClientOptions['kafka']
@@ -44,5 +41,5 @@ async function relay(leadership: Leadership): Promise<void> {
 
 const client = new CoordinationClient({ kafka })
 gracefulShutdown({ client })
-say('ready', { library: import.meta.resolve('../../../../src/index.js'), memberId: client.memberId })
+say('ready', { memberId: client.memberId })
 await client.lead(role, relay, { onError: 'retry' })
