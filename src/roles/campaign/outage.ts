@@ -17,15 +17,30 @@ import type { ClientServices } from '../../services/services.js'
 import type { CoordinationLog } from '../../topics/coordination-log.js'
 import { paddingRecord } from '../../topics/coordination-records.js'
 
+/**
+ * A sign of an outage leads to `open`, and a probe that succeeds to `probed`. After `maxHeadStarts` probes, further
+ * signs change nothing. A live lease leads back to `none`.
+ */
+type OutageState = { readonly kind: 'none' } | ({ readonly kind: 'open' | 'probed' } & Course)
+
+interface Course {
+  /** The monotonic instant of the last sign, or of the probe's end. */
+  readonly at: number
+  /** How many probes have succeeded. */
+  readonly headStarts: number
+  /** Whether a brief stall has counted as a sign, because the holder had returned. Only one does. */
+  readonly hasYieldedToHolder: boolean
+}
+
+const none: OutageState = { kind: 'none' }
+
 export class Outage {
   readonly #services: ClientServices
   readonly #log: CoordinationLog
   readonly #role: Role
   readonly #policy: LeasePolicy
-  #at: number | undefined
-  #isOpen = false
-  #headStarts = 0
-  #hasYieldedToHolder = false
+  /** What this campaign has seen since the lease was last live. */
+  #state: OutageState = none
 
   constructor(services: ClientServices, log: CoordinationLog, role: Role, policy: LeasePolicy) {
     this.#services = services
@@ -36,12 +51,12 @@ export class Outage {
 
   /** `Self.outageAt` for the rules of succession. */
   get at(): number | undefined {
-    return this.#isOpen && this.#isOfAnother ? undefined : this.#at
+    return this.#state.kind === 'none' || this.mustProbe ? undefined : this.#state.at
   }
 
   /** Whether this member must `probe` before it may challenge. */
   get mustProbe(): boolean {
-    return this.#isOpen && this.#isOfAnother
+    return this.#state.kind === 'open' && this.#isOfAnother
   }
 
   get #isOfAnother(): boolean {
@@ -49,32 +64,38 @@ export class Outage {
     return lease?.kind === 'lease' && lease.member !== this.#services.settings.memberId
   }
 
+  /** The course so far, with the present instant. */
+  #courseNow(): Course {
+    const at = this.#services.runtime.monotonicNow()
+    return this.#state.kind === 'none' ? { at, headStarts: 0, hasYieldedToHolder: false } : { ...this.#state, at }
+  }
+
+  #open(course: Course): void {
+    if (course.headStarts < maxHeadStarts) this.#state = { ...course, kind: 'open' }
+  }
+
   trackFailure(): void {
-    if (this.#headStarts >= maxHeadStarts) return
-    this.#isOpen = true
-    this.#at = this.#services.runtime.monotonicNow()
+    this.#open(this.#courseNow())
   }
 
   /** Records a failure if a step that began at that monotonic instant has stalled. */
   trackStep(beganAt: number): void {
-    const isBrief = !this.#hasYieldedToHolder && holderHasReturned(this.#log.stateOf(this.#role))
-    if (this.#services.runtime.monotonicNow() - beganAt <= (isBrief ? briefStallMs : stallMs(this.#policy))) return
-    this.#hasYieldedToHolder ||= isBrief
-    this.trackFailure()
+    const course = this.#courseNow()
+    const isBrief = !course.hasYieldedToHolder && holderHasReturned(this.#log.stateOf(this.#role))
+    if (course.at - beganAt <= (isBrief ? briefStallMs : stallMs(this.#policy))) return
+    this.#open(isBrief ? { ...course, hasYieldedToHolder: true } : course)
   }
 
   /** Records an error that came just before the first challenge. Later ones may be late news of the same outage. */
   trackErrorAt(at: number | undefined): void {
-    const isRecent = at !== undefined && this.#services.runtime.monotonicNow() - at < headStartMs(this.#policy)
-    if (isRecent && this.#headStarts === 0) this.trackFailure()
+    const course = this.#courseNow()
+    const isRecent = at !== undefined && course.at - at < headStartMs(this.#policy)
+    if (isRecent && course.headStarts === 0) this.#open(course)
   }
 
   /** Call it while the lease is live. */
   clear(): void {
-    this.#at = undefined
-    this.#isOpen = false
-    this.#headStarts = 0
-    this.#hasYieldedToHolder = false
+    this.#state = none
   }
 
   /**
@@ -96,9 +117,8 @@ export class Outage {
       deadline,
     )
     await this.#log.readTo(this.#role, offset, deadline)
-    this.#isOpen = false
-    this.#headStarts += 1
-    this.#at = runtime.monotonicNow()
+    const course = this.#courseNow()
+    this.#state = { ...course, kind: 'probed', headStarts: course.headStarts + 1 }
     return undefined
   }
 }
