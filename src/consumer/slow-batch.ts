@@ -1,5 +1,5 @@
 /**
- * Warns of a large batch that a slow handler holds, because nothing commits and no shard moves until its end. Under a
+ * Warns of a large batch in a slow handler, because nothing commits and no shard moves until its end. Under a
  * progress timeout, `batch-sizes.ts` keeps batches short instead.
  */
 import type { ClosableRuntime } from '../base/closable-runtime.js'
@@ -18,7 +18,7 @@ export function timeBatch(owner: ReadOwner, plan: ReadPlan, count: number): (() 
   const { closed } = runtime
   if (closed?.aborted) return undefined
   const warn = (): void => {
-    const text = `A loop of '${owner.writer?.name}' with the group '${plan.groupId}' has held a batch of ${count} messages for ${slowBatch.ms / 1_000} s, and a restart would repeat them all. To commit more often, give read a small maxMessages, such as 10`
+    const text = `A loop of '${owner.writer?.name}' with the group '${plan.groupId}' has been handling a batch of ${count} messages for ${slowBatch.ms / 1_000} s, and a restart would repeat them all. To commit more often, give read a small maxMessages, such as 10`
     alertOnce(owner.services, owner.subject, `slow batch ${plan.groupId}`, text)
   }
   const dueAt = runtime.monotonicNow() + slowBatch.ms

@@ -85,7 +85,7 @@ describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     expect(await pipeline.copied()).toEqual(numbers(5, 10))
   })
 
-  test('reads a topic from its start that was made again while the loop held its first batch', async () => {
+  test('reads a topic from its start that was made again while the loop handled its first batch', async () => {
     const { bootstrap } = cluster()
     await using pipeline = await Pipeline.open(bootstrap, 1)
     const { groupId, input, output } = pipeline
@@ -101,10 +101,10 @@ describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       await producer.disconnect()
     }
     await writeLarge(numbers(400))
-    const [held, released] = [deferred<void>(), deferred<void>()]
+    const [handling, released] = [deferred<void>(), deferred<void>()]
     pipeline.lead(async (shard) => {
       for await (const { messages, offsets } of shard.read(input, { groupId })) {
-        held.resolve()
+        handling.resolve()
         await released.promise
         await shard.send(
           { topic: output, messages: messages.map(({ value }) => ({ value: String(value).trim() })) },
@@ -113,7 +113,7 @@ describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
       }
     })
     try {
-      await held.promise
+      await handling.promise
       await deleteTopics(bootstrap, [input])
       await eventually(async () => !(await pipeline.admin.listTopics()).includes(input))
       await makeTopics(bootstrap, [{ topic: input, numPartitions: 1 }])

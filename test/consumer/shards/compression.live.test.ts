@@ -87,14 +87,14 @@ describeWithKafka('a shard', { nodes: 1, transactionVersion: 2 }, (cluster) => {
     for (let sent = 0; sent < rounds(10, 500); sent++)
       await pipeline.producer.send({ topic: pipeline.input, compression: CompressionTypes.GZIP, messages })
     const before = usedMiB()
-    const held: unknown[] = []
+    const handled: unknown[] = []
     pipeline.lead(async (shard) => {
       for await (const batch of shard.read(pipeline.input, { groupId: pipeline.groupId })) {
-        held.push(batch)
+        handled.push(batch)
         await aborted(shard.signal)
       }
     })
-    await eventually(() => held.length === partitions)
+    await eventually(() => handled.length === partitions)
     const eachMiB = (usedMiB() - before) / partitions
     tell(`${eachMiB.toFixed(1)} MiB for each partition`)
     expect(eachMiB).toBeLessThan(5)

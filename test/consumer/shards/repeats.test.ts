@@ -25,7 +25,7 @@ test('a group that has lost its offsets goes on at the stored position', async (
 })
 
 test.each([true, false])(
-  'a topic made again under a held batch is read from its start (restart: %s)',
+  'a topic made again while a batch is handled is read from its start (restart: %s)',
   async (restarts) => {
     createTopics(1)
     const large = (count: number, from: number) => numbers(count, from).map((text) => text.padEnd(10_000))

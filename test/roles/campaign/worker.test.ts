@@ -171,7 +171,7 @@ describe('the progress clock', () => {
     expect([poller.calls, poller.isActive]).toEqual([['start', 'stop', 'start'], true])
   })
 
-  test.each([0, 1_000])("counts a batch that the worker's loop holds, after a start of %i ms", async (startMs) => {
+  test.each([0, 1_000])("counts a batch that the worker's loop handles, after a start of %i ms", async (startMs) => {
     await clock.settle(client.lead('w', (writer) => writer.send({ topic: 'in', messages: [{ value: 'a' }] })))
     const start: Step = (leadership) => {
       void leadership.read('in', { from: 'earliest' }).next()

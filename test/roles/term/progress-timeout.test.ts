@@ -71,7 +71,7 @@ describe('the clock', () => {
     ['a loop that is never iterated', 2_000, (l) => Promise.resolve(l.read('a')).then(never)],
     ['a slow loop', undefined, (l) => Promise.all([feed(l, 'a'), loop(l, 'a', () => pause(1_900))])],
     [
-      'two slow loops that always hold a batch between them',
+      'two slow loops that always handle a batch between them',
       undefined,
       (l) =>
         Promise.all([feed(l, 'a'), feed(l, 'b'), loop(l, 'a', () => pause(1_300)), loop(l, 'b', () => pause(1_900))]),

@@ -118,9 +118,9 @@ export class Conduct {
           if (!this.#hasTimedOut) delete this.#call.openWrite
         }),
       ),
-    'with a batch': () => this.#holdBatch(),
-    'with a batch, beside an idle loop': () => this.#holdBatch(idleTopic),
-    'with a batch, beside a busy loop': () => this.#holdBatch(busyTopic),
+    'with a batch': () => this.#hangInBatch(),
+    'with a batch, beside an idle loop': () => this.#hangInBatch(idleTopic),
+    'with a batch, beside a busy loop': () => this.#hangInBatch(busyTopic),
     'after a lost role': async () => {
       this.#stage.world.trackForce()
       this.#stage.world.clock.setTimer(0, () => void this.#stage.operator.depose(role))
@@ -169,7 +169,7 @@ export class Conduct {
     }
   }
 
-  async #holdBatch(otherTopic?: string): Promise<void> {
+  async #hangInBatch(otherTopic?: string): Promise<void> {
     const done = new AbortController()
     const other = otherTopic && this.#loop(otherTopic, done.signal, () => this.#pause(0.2))
     await this.#loop(busyTopic, done.signal, async () => {

@@ -17,14 +17,14 @@ function firstDue(acts: readonly Act[], startedAt: number, timeoutMs: number, st
   let ranMs = 0
   let progress = 0
   let newestBatch = 0
-  /** For each open loop, since when it holds its batch. */
+  /** For each open loop, since when it handles its batch. */
   const loops = new Map<object | undefined, number | undefined>()
   let tables = 0
   let now = startedAt
   for (const { what, loop, at } of [...acts, { what: 'progress', at: Number.POSITIVE_INFINITY } as Act]) {
-    const held = [...loops.values()].filter((since) => since !== undefined)
-    if (tables === 0 && (loops.size === 0 || held.length > 0)) {
-      const since = Math.max(progress, held.length > 0 ? Math.min(...held) : newestBatch)
+    const handled = [...loops.values()].filter((since) => since !== undefined)
+    if (tables === 0 && (loops.size === 0 || handled.length > 0)) {
+      const since = Math.max(progress, handled.length > 0 ? Math.min(...handled) : newestBatch)
       const dueAt = now + Math.max(0, since + timeoutMs - ranMs)
       if (dueAt <= at) return dueAt
       ranMs += at - now
