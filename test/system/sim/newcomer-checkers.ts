@@ -16,7 +16,7 @@ interface Truth {
   /** The first and the last instant at which an observer may take the lease to end. */
   readonly endsFrom: number
   readonly endsBy: number
-  /** By how much a change of the coordinator makes a transaction look older than it is. */
+  /** By how much the brokers' clocks can make the lease look older than it is. */
   readonly agedMs: number
   /** Why the coordinator may have been unable to prove either state. */
   readonly doubt: string | undefined
@@ -118,6 +118,9 @@ function truthOf(world: World, sighting: Sighting, lease: CommittedLease, entrie
   // An observer dates a lease that arrives while it reads by that arrival.
   const isWatchedLive = lease.markerOffset >= readableBelow
 
+  // An append time from a clock that is behind makes the observer count from the start, though the lease may come late in its transaction.
+  const appendAgedMs = Math.min(appendedAt - Math.min(...appends), appendedAt - Math.min(...starts))
+
   const isYoung = Math.min(...starts, ...appends) + lengthMs > to + closeMs
   const isOld = Math.max(...starts, ...appends) + lengthMs < from - closeMs
   const doubts = {
@@ -136,7 +139,7 @@ function truthOf(world: World, sighting: Sighting, lease: CommittedLease, entrie
     lease,
     endsFrom: earliest + lengthMs,
     endsBy: (isWatchedLive ? Math.max(latest, at) : latest) + lengthMs,
-    agedMs: Math.max(0, ...startsSeen.map(({ errorMs }) => -errorMs)),
+    agedMs: Math.max(0, appendAgedMs, ...startsSeen.map(({ errorMs }) => -errorMs)),
     doubt: Object.entries(doubts).find(([, applies]) => applies)?.[0],
   }
 }

@@ -48,6 +48,17 @@ describe('the simulation', () => {
     expect((await runFleetSeed(1129, 'retries')).violations).toEqual([])
   })
 
+  test.each([
+    ['messages', 830274],
+    ['retries', 830104],
+  ] as const)('gives a backlog of the world %s a commit for each message', async (world, seed) => {
+    expect((await runFleetSeed(seed, world)).violations).toEqual([])
+  })
+
+  test('accepts a second charge after a kill between a run and the slow commit of its outcomes', async () => {
+    expect((await runFleetSeed(662, 'calls')).violations).toEqual([])
+  })
+
   test('gives up a frozen broker that is removed while the coordinator is busy', async () => {
     expect((await runOutageSeed(2574)).violations).toEqual([])
   })

@@ -14,6 +14,7 @@ import {
   sweepsIds,
   writesTimersAlone,
 } from './lifecycle/calm.js'
+import { longestBacklog } from './lifecycle/log.js'
 import { longestHoldMs } from './messages/attempts.js'
 import {
   hasGrownPauses,
@@ -46,7 +47,7 @@ import {
   storesAllEntities,
 } from './retries/calm.js'
 import { withstandsSiege } from './siege.js'
-import type { FleetWorld } from './world.js'
+import { type FleetWorld, slowCommitMs } from './world.js'
 
 /** Some leases, because an eviction may have to wait for another one. */
 const restMs = 40_000
@@ -56,6 +57,12 @@ const maxHops = 5
 const holdCheckMs = 10_000
 /** The longest time for one step. It covers a message's pauses after its first three deaths. */
 const longestStepMs = 600_000
+
+/** These steps drain what the faults have piled up, and an entity may need a commit for each message. */
+const drainGoals = {
+  messages: 'without a caller, all messages are received but those behind a bad one',
+  retries: 'every pause ends, and no message or timer is left',
+}
 
 type Steps = Readonly<Record<string, (world: FleetWorld) => boolean | Promise<boolean>>>
 
@@ -79,7 +86,7 @@ const stepsByPartition: Steps = {
 
 const stepsOfMessages: Steps = {
   'the calls of `finish` that hang return, and a member without `receive` says so and is replaced': replacesDeaf,
-  'without a caller, all messages are received but those behind a bad one': receivesAllButStuck,
+  [drainGoals.messages]: receivesAllButStuck,
   'a bad message is sent': sendsBadMessage,
   'it stops no earlier message, and no other entity': receivesAllButStuck,
   'each member counts its pending messages, and names a bad one': reportsPending,
@@ -139,7 +146,7 @@ const stepsOfRetries: Steps = {
   'only a member with `down` stays': deploysDown,
   'it gets all partitions': sharesEvenly,
   'the paused entities are resumed': resumesAll,
-  'every pause ends, and no message or timer is left': endsAllParcels,
+  [drainGoals.retries]: endsAllParcels,
   'it stores each entity, and new ones': storesAllEntities,
   'a member joins beside one of the next release': addsOlderRelease,
   'both have their shares': sharesEvenly,
@@ -167,17 +174,23 @@ export async function comeToRest(world: FleetWorld): Promise<void> {
     'every call settles': ({ running }) => running.every(({ unsettled }) => unsettled.size === 0),
   }
   for (const [goal, step] of Object.entries(steps)) {
-    if (await isReached(world, () => step(world))) continue
+    const backlog = Object.values(drainGoals).includes(goal) ? longestBacklog(world) : 0
+    const withinMs = restMs + backlog * slowCommitMs(world.setting)
+    if (await isReached(world, withinMs, () => step(world))) continue
     const calls = world.running.flatMap(({ name, unsettled }) =>
       [...unsettled].map(({ subcommand }) => `${subcommand} of ${name}`),
     )
-    world.history.violations.push(`not within ${restMs} ms: ${goal} (unsettled: ${calls.join(', ')})`)
+    world.history.violations.push(`not within ${withinMs} ms: ${goal} (unsettled: ${calls.join(', ')})`)
     return
   }
 }
 
 /** The time begins again when a message that is held back after a death may be tried. */
-async function isReached(world: FleetWorld, step: () => boolean | Promise<boolean>): Promise<boolean> {
+async function isReached(
+  world: FleetWorld,
+  withinMs: number,
+  step: () => boolean | Promise<boolean>,
+): Promise<boolean> {
   const { clock } = world
   let isDone = false
   const repeat = async (): Promise<void> => {
@@ -185,11 +198,11 @@ async function isReached(world: FleetWorld, step: () => boolean | Promise<boolea
     isDone = true
   }
   void repeat()
-  let limitMs = restMs
+  let limitMs = withinMs
   for (let waitedMs = 0; !isDone && waitedMs < limitMs; waitedMs += stepMs) {
     await clock.advance(stepMs)
     const heldMs = waitedMs > 0 && waitedMs % holdCheckMs === 0 ? longestHoldMs(world) : 0
-    if (heldMs > 0) limitMs = Math.min(Math.max(limitMs, waitedMs + heldMs + restMs), longestStepMs)
+    if (heldMs > 0) limitMs = Math.min(Math.max(limitMs, waitedMs + heldMs + withinMs), longestStepMs)
   }
   return isDone
 }

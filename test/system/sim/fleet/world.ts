@@ -247,6 +247,11 @@ const spreadsWithTimersMs = [0, 0, 200, 2_000, 2_000]
 
 const livesByKind: Partial<Record<FleetKind, typeof FleetLife>> = { calls: ServingLife, retries: DispatcherLife }
 
+/** A slow commit waits for the marker of the one before, for that one's completion, and for the client's next try. */
+export function slowCommitMs({ markerMs }: FleetSetting): number {
+  return 3 * markerMs
+}
+
 export class FleetWorld {
   readonly kind: FleetKind
   readonly setting: FleetSetting

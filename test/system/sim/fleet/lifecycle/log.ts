@@ -62,6 +62,12 @@ export function storedTimers(world: FleetWorld): readonly (LoggedTimer & { reado
   )
 }
 
+/** The most messages and named timers that wait for one entity. */
+export function longestBacklog(world: FleetWorld): number {
+  const waiting = [...storedKeys(world, '/m/').map(entityOf), ...storedTimers(world).map(({ entity }) => entity)]
+  return Math.max(0, ...world.entities.map((entity) => waiting.filter((one) => one === entity).length))
+}
+
 /** In the order of their commits. */
 export function commitsOf(world: FleetWorld, entity: string): readonly Commit[] {
   const { transactions, history, logs } = world

@@ -11,11 +11,16 @@ export interface Facts {
   readonly kafkaAway: { readonly from: number; readonly until: number } | undefined
   /** An id can expire so much too early, because the brokers' clocks differ. */
   readonly spreadMs: number
+  readonly slowCommitMs: number
+  /** The committed records of attempts, with the times of their appends. */
+  readonly attempts: readonly { readonly entity: string; readonly at: number }[]
   readonly counts: Counts
 }
 
-/** An owner has stored the outcomes within so long after their run has ended. */
+/** An owner has stored the outcomes within so long after their run has ended, unless its commits are slow. */
 const storingMs = 1_000
+/** One commit confirms the failure, and one stores the outcomes. Each may wait for a commit that is under way. */
+const storingCommits = 4
 
 export function violationsOfOrder(order: Order, all: Facts): readonly string[] {
   const { number, by, hasId, charges, reaction } = order
@@ -30,8 +35,13 @@ export function violationsOfOrder(order: Order, all: Facts): readonly string[] {
 }
 
 /** Only a kill or an outage of Kafka excuses an owner. A shutdown and a handover do not. */
-function mustBeStored({ pod, beganAt, endedAt }: Run, { kafkaAway }: Facts): boolean {
-  if (endedAt === undefined || (pod.killedAt ?? Number.POSITIVE_INFINITY) < endedAt + storingMs) return false
+function mustBeStored({ order, pod, beganAt, endedAt }: Run, facts: Facts): boolean {
+  const { kafkaAway, slowCommitMs, attempts } = facts
+  const { killedAt = Number.POSITIVE_INFINITY } = pod
+  if (endedAt === undefined || killedAt < endedAt + storingMs) return false
+  // The window of "A crash stores no outcomes" in docs/reference/entities.md: the kill has come before their commit.
+  const isWritten = attempts.some(({ entity, at }) => entity === `order ${order}` && at > endedAt && at <= killedAt)
+  if (!isWritten && killedAt < endedAt + storingCommits * slowCommitMs) return false
   return kafkaAway === undefined || endedAt + storingMs < kafkaAway.from || beganAt > kafkaAway.until
 }
 

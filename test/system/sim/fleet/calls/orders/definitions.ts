@@ -5,7 +5,7 @@ import { aborted } from '../../../../../support/aborted.js'
 import { effectsTopic } from '../../names.js'
 import type { FleetWorld } from '../../world.js'
 import type { Pod } from '../pods.js'
-import { cardsOf, checkoutTimeoutMs, idMs, type Order, orderMs, type Plan } from './plan.js'
+import { cardsOf, checkoutTimeoutMs, idMs, type Order, orderMs, type Plan, partitions } from './plan.js'
 
 /** The record that a method sends. Its number names one run of that method. */
 export interface Entry {
@@ -116,7 +116,7 @@ export function definitionsOf(stage: Stage, pod: Pod): Definitions {
     }
   }
 
-  const shared = { initial: (): Account => ({ entries: 0 }), partitions: 2, cacheBytes: world.setting.cacheBytes }
+  const shared = { initial: (): Account => ({ entries: 0 }), partitions, cacheBytes: world.setting.cacheBytes }
   const orders: Definitions['orders'] = defineEntity({
     ...shared,
     name: 'orders',

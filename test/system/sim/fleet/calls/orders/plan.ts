@@ -3,6 +3,7 @@ import { seededRandom } from '../../../../../../src/testing/seeded-random.js'
 import { pickerOf } from '../../world.js'
 
 export const leaseMs = 3_000
+export const partitions = 2
 /** That of the cards. `serve` accepts no less. */
 export const idMs: number = 4 * leaseMs
 export const checkoutTimeoutMs = 4_000

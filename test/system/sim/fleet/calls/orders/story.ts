@@ -4,12 +4,16 @@
  * a second charge.
  */
 import { sleep } from '../../../../../../src/base/runtime.js'
-import { FleetWorld } from '../../world.js'
+import { LogCopy } from '../../../log-copy.js'
+import { committedIn, textOf } from '../../ledger.js'
+import { entityOf } from '../../lifecycle/log.js'
+import { fleetTopic } from '../../names.js'
+import { FleetWorld, slowCommitMs } from '../../world.js'
 import { committedEntries } from '../payments/history.js'
 import { type Pod, Pods } from '../pods.js'
 import { type Facts, violationsOfOrder } from './checkers.js'
 import { type Definitions, definitionsOf, type Entry, type Run, type Stage } from './definitions.js'
-import { leaseMs, orderMs, type Plan, planOf } from './plan.js'
+import { leaseMs, orderMs, type Plan, partitions, planOf } from './plan.js'
 
 const stepMs = 1_000
 /** The members have shared the partitions by then. */
@@ -26,9 +30,29 @@ export async function violationsOfOrders({ kind, setting, story, counts }: Fleet
   await shop.run()
   const { runs, kafkaAway } = shop
   const committed = committedEntries<Entry>(world)
-  const facts: Facts = { plan, runs, kafkaAway, committed, counts, spreadMs: world.brokerClocks.spreadMs }
+  const facts: Facts = {
+    plan,
+    runs,
+    kafkaAway,
+    committed,
+    counts,
+    spreadMs: world.brokerClocks.spreadMs,
+    slowCommitMs: slowCommitMs(world.setting),
+    attempts: committedAttempts(world),
+  }
   story.push(...world.story)
   return [...world.history.violations, ...plan.orders.flatMap((order) => violationsOfOrder(order, facts))]
+}
+
+function committedAttempts({ cluster, brokerClocks, clock }: FleetWorld): Facts['attempts'] {
+  const topic = `${fleetTopic}-orders`
+  const log = new LogCopy(cluster, brokerClocks, [{ topic, partitions }])
+  log.gather()
+  const bornAt = clock.wallNow() - clock.monotonicNow()
+  return Array.from({ length: partitions }, (_, partition) => committedIn(log.of(topic, partition)))
+    .flat()
+    .filter(({ key, value }) => value !== null && textOf(key).startsWith('/a/'))
+    .map(({ key, appendedAt }) => ({ entity: entityOf(textOf(key)), at: appendedAt - bornAt }))
 }
 
 class Shop implements Stage {
