@@ -234,3 +234,9 @@ export function nextLoopIteration(): Promise<void> {
     soon(resolve)
   })
 }
+
+/** Rejects in the next iteration of the event loop, so that a caller that repeats at once cannot starve other work. */
+export async function rejectLater(error: unknown): Promise<never> {
+  await nextLoopIteration()
+  throw error
+}

@@ -1,6 +1,7 @@
 /**
  * Listeners that await no write, under random refusals and stalls. Each run of a listener resumes at the stored
- * checkpoint and ends at its first error, so an event that is missing from the raw log was passed by a checkpoint.
+ * checkpoint, so an event that is missing from the raw log was passed by a checkpoint. Only a checkpoint that was called
+ * after the event's write had rejected may do that. Most listeners end at their first error, and so call none.
  */
 import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
@@ -9,7 +10,7 @@ import type { ArrivedRequest, MemoryLink } from '../../src/testing/index.js'
 import { silentLogger } from '../support/logger.js'
 import { clock, cluster, freshCluster, newClient, pause, values, withDelays } from '../support/memory.js'
 
-const seeds = Array.from({ length: 60 }, (_, index) => index + 1)
+const seeds = Array.from({ length: 150 }, (_, index) => index + 1)
 const events = 30
 const leaseMs = 6_000
 const topics = ['even', 'odd']
@@ -32,6 +33,12 @@ const transact = (writer: Writer, ...sends: Parameters<Writer['send']>[]): Promi
 const forms = {
   together: (writer, record, checkpoint) => [writer.send(record, checkpoint)],
   transact: (writer, record, checkpoint) => [transact(writer, [record], [[], checkpoint])],
+  slowTransact: (writer, record, checkpoint) => [
+    (writer as Leadership).transact(async (transaction) => {
+      await pause(clock.random() * 300)
+      await transaction.send(record, checkpoint)
+    }),
+  ],
   apart: (writer, record, checkpoint) => [
     writer.send(record),
     checkpoint.note === undefined ? writer.send([], checkpoint) : (writer as Leadership).note(checkpoint.note),
@@ -64,11 +71,14 @@ test.each(seeds)('seed %i loses no event', async (seed) => {
   const isShard = pick(true, false, false)
   const usesNotes = !isShard && pick(true, false)
   const isAtomic = pick(true, false)
-  const atomic: Form[] = isShard ? [forms.together] : [forms.together, forms.together, forms.transact]
+  const atomic: Form[] = isShard ? [forms.together] : [forms.together, forms.transact, forms.slowTransact]
   const others: Form[] = [forms.apart, forms.withoutCheckpoint, ...(isShard ? [] : [forms.apartInTransacts])]
-  const refusalRate = pick(0, 0.05, 0.2)
-  const longestGapMs = pick(0, 20, 600)
+  const refusalRate = pick(0, 0.05, 0.2, 0.5)
+  const longestPauseMs = pick(0, 20, 600)
   const hasHeartbeat = pick(true, false, false)
+  const endsAtError = pick(true, false)
+  /** The events that a checkpoint may have passed after their failure was known. */
+  const skipped = new Set<number>()
   /** By event: the least and the most copies of it that the outcomes of its calls allow. */
   const told = Array.from({ length: events + 1 }, () => ({ least: 0, most: 0 }))
   const refused = new Set<number>()
@@ -105,14 +115,21 @@ test.each(seeds)('seed %i loses no event', async (seed) => {
     const cursor = usesNotes ? Number((await writer.lastNote?.())?.text ?? 0) : stored()
     const writes: Promise<unknown>[] = []
     let failure: { readonly error: unknown } | undefined
-    const fail = (error: unknown): void => {
+    const rejected: number[] = []
+    const fail = (event: number, error: unknown): void => {
       failure ??= { error }
+      rejected.push(event)
     }
-    for (let event = cursor + 1; event <= events && failure === undefined; event++) {
+    for (let event = cursor + 1; event <= events && !(endsAtError && failure !== undefined); event++) {
       if (hasHeartbeat && event % 7 === 0)
         writer.send(pick(...refusals)(recordOf(0)), { skipIf: () => true }).catch(() => undefined)
-      writes.push(...write(writer, event).map((call) => call.catch(fail)))
-      if (longestGapMs > 0 && pick(true, true, false)) await pause(clock.random() * longestGapMs)
+      const known = [...rejected]
+      const calls = write(writer, event)
+      writes.push(...calls.map((call) => call.catch((error: unknown) => fail(event, error))))
+      void mayHaveCommitted(calls.at(-1)).then((may) => {
+        if (may) for (const one of known) skipped.add(one)
+      })
+      if (longestPauseMs > 0 && pick(true, true, false)) await pause(clock.random() * longestPauseMs)
     }
     await Promise.all(writes)
     if (failure !== undefined) throw failure.error
@@ -136,7 +153,7 @@ test.each(seeds)('seed %i loses no event', async (seed) => {
   const all = Array.from({ length: events }, (_, index) => index + 1)
   const copiesOf = (event: number): number => log.filter((one) => one === event).length
   expect(
-    all.filter((event) => copiesOf(event) === 0),
+    all.filter((event) => copiesOf(event) === 0 && !skipped.has(event)),
     'lost',
   ).toEqual([])
   const isAsTold = (event: number): boolean =>
@@ -145,9 +162,14 @@ test.each(seeds)('seed %i loses no event', async (seed) => {
     all.filter((event) => !isAsTold(event)),
     'not as the calls reported',
   ).toEqual([])
-  if (isAtomic)
+  if (isAtomic && skipped.size === 0)
     expect(log, 'once, and in order').toEqual([0, 1].flatMap((odd) => all.filter((event) => event % 2 === odd)))
 })
+
+async function mayHaveCommitted(call: Promise<unknown> | undefined): Promise<boolean> {
+  const [outcome] = await Promise.allSettled([call])
+  return outcome.status === 'fulfilled' || isCoordinationError(outcome.reason, 'COMMIT_UNKNOWN')
+}
 
 function namesRevokedTopic({ request }: ArrivedRequest): boolean {
   return request.api === 'AddPartitionsToTxn' && request.topics.some(({ topic }) => topic === 'revoked')

@@ -1,7 +1,7 @@
 /** A burst that the backlog refuses fails very many writes at once. Forgetting them must not block the event loop. */
 import { expect, test } from 'vitest'
-import { coordinationError } from '../../src/base/errors.js'
-import { Checkpoints } from '../../src/producer/checkpoints.js'
+import { begin, fail, isRefused, newLedger, settle, store, theNote } from '../../src/producer/checkpoint-rule.js'
+import { newWrite } from '../../src/producer/checkpoints.js'
 
 function cpuOf(work: () => void): number {
   const before = process.cpuUsage()
@@ -10,31 +10,37 @@ function cpuOf(work: () => void): number {
   return user + system
 }
 
-const open = (): Checkpoints =>
-  new Checkpoints({ name: 'pump', errorOf: (message) => coordinationError('CLOSED', message, {}), stop() {} })
+function openLedger() {
+  const ledger = newLedger()
+  const call = (isTransact = false) => {
+    const write = newWrite(isTransact)
+    begin(ledger, write)
+    return write
+  }
+  return { ledger, call }
+}
+
+const error = new Error('The backlog is full')
 
 test('to settle failed writes costs about as much as to fail them', () => {
-  const checkpoints = open()
-  const error = new Error('The backlog is full')
-  const writes = Array.from({ length: 300_000 }, () => checkpoints.send(undefined))
+  const { ledger, call } = openLedger()
+  const writes = Array.from({ length: 300_000 }, () => call())
   const failing = cpuOf(() => {
-    for (const write of writes) write.failed(error)
+    for (const write of writes) fail(ledger, write, error, false)
   })
   const settling = cpuOf(() => {
-    for (const write of writes) checkpoints.settled(write)
+    for (const write of writes) settle(ledger, write)
   })
   expect(settling).toBeLessThan(10 * failing)
 })
 
-test('a failure that has settled beside a transact is forgotten with it, so a later gap refuses no earlier write', () => {
-  const checkpoints = open()
-  const [slow, quick] = [checkpoints.send(undefined), checkpoints.send(undefined)]
-  const transact = checkpoints.transact(undefined)
-  slow.failed(new Error())
-  quick.failed(new Error())
-  for (const write of [quick, transact, slow]) checkpoints.settled(write)
-  const [earlier, failed] = [checkpoints.send(undefined), checkpoints.send(undefined)]
-  const noted = checkpoints.send({ note: '1' })
-  failed.failed(new Error())
-  expect([earlier.refusal, noted.refusal?.code]).toEqual([undefined, 'CLOSED'])
+test('a failure that has settled beside a transact is forgotten with it, so a later lost write refuses no earlier one', () => {
+  const { ledger, call } = openLedger()
+  const [slow, quick, transact] = [call(), call(), call(true)]
+  for (const write of [slow, quick]) fail(ledger, write, error, false)
+  for (const write of [quick, transact, slow]) settle(ledger, write)
+  const [earlier, failed, noted] = [call(), call(), call()]
+  store(ledger, noted, [theNote])
+  fail(ledger, failed, error, false)
+  expect([isRefused(ledger, earlier), isRefused(ledger, noted)]).toEqual([false, true])
 })

@@ -23,7 +23,7 @@ export class Worker {
   /** Calls of `work` that ended on an uncommitted batch since the last commit, however long each of them ran. */
   #failuresWithoutCommit = 0
   /** Set while a call of `work` runs on whose handle a failed write has closed. The time is monotonic ms. */
-  #gap: { readonly error: Error; readonly at: number } | undefined
+  #lostWrite: { readonly error: Error; readonly at: number } | undefined
 
   constructor(term: Omit<ShardTerm, 'moving' | 'progressed' | 'stopped'>, work: ShardWork) {
     const misused = (error: Error): void => {
@@ -34,7 +34,7 @@ export class Worker {
       this.#failuresWithoutCommit = 0
     }
     const stopped = (error: Error): void => {
-      this.#gap = { error, at: term.reading.services.runtime.monotonicNow() }
+      this.#lostWrite = { error, at: term.reading.services.runtime.monotonicNow() }
     }
     this.#term = { ...term, misused, progressed, stopped, moving: this.#moving.signal }
     this.settled = this.#run(work)
@@ -58,7 +58,7 @@ export class Worker {
 
   get problem(): string | undefined {
     const now = this.#term.reading.services.runtime.monotonicNow()
-    if (now - (this.#gap?.at ?? now) > recoveredMs) {
+    if (now - (this.#lostWrite?.at ?? now) > recoveredMs) {
       return `The work of the ${this.#noun} '${this.#term.ownership.name}' runs on after a failed write, and can write no more; make it return when its signal aborts`
     }
     const failures = this.#failuresWithoutCommit
@@ -108,10 +108,10 @@ export class Worker {
     }
     const message = `The function that was given the ${this.#noun} '${opened.shard.name}' has ended; await all work inside it`
     if (await opened.close(coordinationError('CLOSED', message, {}))) this.#failuresWithoutCommit += 1
-    const gap = this.#gap?.error
-    this.#gap = undefined
-    // After a gap, the work may have stopped merely because its signal has aborted.
-    const isOwn = gap === undefined || (thrown !== undefined && !isAbortOf(thrown.err, opened.shard.signal))
-    return isOwn || this.#term.ownership.signal.aborted ? thrown : { err: gap.cause }
+    const lostWrite = this.#lostWrite?.error
+    this.#lostWrite = undefined
+    // After a lost write, the work may have stopped merely because its signal has aborted.
+    const isOwn = lostWrite === undefined || (thrown !== undefined && !isAbortOf(thrown.err, opened.shard.signal))
+    return isOwn || this.#term.ownership.signal.aborted ? thrown : { err: lostWrite.cause }
   }
 }

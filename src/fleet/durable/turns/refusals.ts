@@ -1,6 +1,5 @@
 /** Creates the errors with which a turn queue rejects an update whose function has not begun. */
 import { coordinationError, overloadError } from '../../../base/errors.js'
-import { nextLoopIteration } from '../../../base/runtime.js'
 import type { DurableSettings } from '../options.js'
 import { aTurnOf, type EntityNames, named } from './encoding.js'
 import type { Call } from './queued-call.js'
@@ -26,10 +25,4 @@ export function cancelledError(settings: DurableSettings, names: EntityNames, ou
 export function behindTimeoutsError(settings: DurableSettings, names: EntityNames): Error {
   const message = `${aTurnOf(settings, names)} had no effect, because two calls queued before it ran for more than ${settings.timeoutMs} ms each; retry it`
   return abortedError(names, message)
-}
-
-/** Rejects in a later tick, so that a caller who retries at once does not block the event loop. */
-export async function rejectedAfterYield(error: Error): Promise<never> {
-  await nextLoopIteration()
-  throw error
 }
