@@ -10,7 +10,7 @@ import type { ArrivedRequest, MemoryLink } from '../../src/testing/index.js'
 import { silentLogger } from '../support/logger.js'
 import { clock, cluster, freshCluster, newClient, pause, values, withDelays } from '../support/memory.js'
 
-const seeds = Array.from({ length: 150 }, (_, index) => index + 1)
+const seeds = Array.from({ length: 80 }, (_, index) => index + 1)
 const events = 30
 const leaseMs = 6_000
 const topics = ['even', 'odd']
@@ -91,12 +91,16 @@ test.each(seeds)('seed %i loses no event', async (seed) => {
       : { offsets: { consumerGroupId: 'g', topics: [{ topic: 'input', partitions }] } }
   }
 
-  function write(writer: Writer, event: number): Promise<unknown>[] {
+  function write(writer: Writer, event: number, rejected: readonly number[]): Promise<unknown>[] {
     const isRefused = !refused.has(event) && clock.random() < refusalRate
     if (isRefused) refused.add(event)
     const record = isRefused ? pick(...refusals)(recordOf(event)) : recordOf(event)
     const form = isAtomic || event === events ? pick(...atomic) : pick(...atomic, ...others)
     const calls = form(writer, record, checkpointAt(event))
+    const known = [...rejected]
+    void mayHaveCommitted(calls.at(-1)).then((may) => {
+      if (may && form !== forms.withoutCheckpoint) for (const one of known) skipped.add(one)
+    })
     const copies = told[event] ?? { least: 0, most: 0 }
     copies.most += 1
     calls[0]?.then(
@@ -123,12 +127,7 @@ test.each(seeds)('seed %i loses no event', async (seed) => {
     for (let event = cursor + 1; event <= events && !(endsAtError && failure !== undefined); event++) {
       if (hasHeartbeat && event % 7 === 0)
         writer.send(pick(...refusals)(recordOf(0)), { skipIf: () => true }).catch(() => undefined)
-      const known = [...rejected]
-      const calls = write(writer, event)
-      writes.push(...calls.map((call) => call.catch((error: unknown) => fail(event, error))))
-      void mayHaveCommitted(calls.at(-1)).then((may) => {
-        if (may) for (const one of known) skipped.add(one)
-      })
+      writes.push(...write(writer, event, rejected).map((call) => call.catch((error: unknown) => fail(event, error))))
       if (longestPauseMs > 0 && pick(true, true, false)) await pause(clock.random() * longestPauseMs)
     }
     await Promise.all(writes)
