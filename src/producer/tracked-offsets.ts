@@ -1,6 +1,6 @@
 /** Offsets of a `send` to which a read loop has added what it knows of their partitions. */
 import type { GroupOffsets } from '../kafka/requests/transaction.js'
-import type { PreparedSend } from './records.js'
+import { type GuardedOffsets, type PreparedSend, prepareOffsets } from './records.js'
 
 /** Stands in the place of the user's `offsets`, which it has checked already. */
 export class TrackedOffsets implements GroupOffsets {
@@ -14,4 +14,9 @@ export class TrackedOffsets implements GroupOffsets {
     this.topics = topics
     this.positions = positions
   }
+}
+
+/** @throws `CONFIG` for a bad field of the user's offsets. */
+export function checkedOffsets(offsets: GuardedOffsets | undefined): GroupOffsets | undefined {
+  return offsets === undefined || offsets instanceof TrackedOffsets ? offsets : prepareOffsets(offsets)
 }

@@ -75,6 +75,14 @@ describe.each(Object.entries(failures))('%s, whose error is caught,', (_, fail) 
   })
 })
 
+test.each<[string, (batch: Batch) => Promise<unknown>]>([
+  ['send', ({ offsets }) => leadership.send([], { offsets })],
+  ['transact', ({ offsets }) => leadership.transact((transaction) => transaction.sendOffsets(offsets))],
+])("a batch's offsets in a %s that has not waited do not pass a failed send", async (_, commit) => {
+  const thrown = await copyAllBut((batch) => Promise.allSettled([leadership.send(tooLarge), commit(batch)]))
+  expect([thrown, cluster.committedOffsets('g')]).toMatchObject([{ code: 'TERM_ENDED' }, [{ offset: 80n }]])
+})
+
 describe('an unrelated transact that fails', () => {
   const fail = (options?: Skipping) => failure(leadership.transact(() => Promise.reject(new Error('mine')), options))
   const outcomeOf = (ended: Promise<unknown>) => Promise.race([ended, clock.advance(1_000).then(() => 'reads')])
