@@ -11,11 +11,12 @@ import type { Socket } from 'node:net'
 import { isError, thrownText } from '../../base/thrown.js'
 import type { Node } from '../../kafka/requests/api-table.js'
 import { MalformedError } from '../../kafka/wire/bytes/reader.js'
+import { messages } from '../../kafka/wire/protocol/messages.js'
 import { code } from '../memory/codes.js'
 import type { ServedName, ServedRequest, ServedResponse, ServingCluster } from '../memory/served.js'
 import { FrameSplitter } from './frame-splitter.js'
 import type { DevBrokerLogger } from './log.js'
-import { apiVersionsKey, type RequestStart, readBody, readStart, responseFrame } from './request-header.js'
+import { type RequestStart, readBody, readStart, responseFrame } from './request-header.js'
 import { servedApis } from './served-apis.js'
 import { NoResponse, type ServedApi } from './server-codec.js'
 
@@ -62,7 +63,7 @@ async function responseTo(frame: Buffer, site: ConversationSite): Promise<Buffer
   const api = apis.get(apiKey)
   if (api === undefined) throw new NoResponse('close', `API ${apiKey} version ${version} is not served; use Kafka`)
   if (version < api.minVersion || version > api.maxVersion) {
-    if (apiKey === apiVersionsKey) return unknownApiVersions(start)
+    if (apiKey === messages.ApiVersions.apiKey) return unknownApiVersions(start)
     const served = `${api.minVersion} to ${api.maxVersion}`
     throw new NoResponse('close', `${api.name} ${version} is not served, only versions ${served}; use Kafka`)
   }
@@ -73,7 +74,7 @@ async function responseTo(frame: Buffer, site: ConversationSite): Promise<Buffer
     throw new NoResponse(outcome.kind)
   }
   try {
-    const writeBody = await api.handle(fields, { ask, version, clientId, advertised })
+    const writeBody = await api.handle(fields, { ask, version, clientId, advertised, apis: servedApis })
     return responseFrame(start, version >= api.flexibleFrom, writeBody)
   } catch (error) {
     if (error instanceof NoResponse && error.kind === 'silence') return undefined
@@ -87,11 +88,8 @@ async function responseTo(frame: Buffer, site: ConversationSite): Promise<Buffer
  * the client can retry (KIP-511).
  */
 function unknownApiVersions(start: RequestStart): Buffer {
-  return responseFrame(start, false, (fields) => {
-    fields.int16(code.unsupportedVersion).array(servedApis, (range, { apiKey, minVersion, maxVersion }) => {
-      range.int16(apiKey).int16(minVersion).int16(maxVersion)
-    })
-  })
+  const response = { errorCode: code.unsupportedVersion, apis: servedApis }
+  return responseFrame(start, false, (fields) => messages.ApiVersions.response.write(fields, response, 0))
 }
 
 /** Resolves when the socket can take more, or has closed. */

@@ -8,6 +8,7 @@
 import { FieldReader, FieldWriter } from '../../kafka/wire/bytes/fields.js'
 import { Reader } from '../../kafka/wire/bytes/reader.js'
 import { Writer } from '../../kafka/wire/bytes/writer.js'
+import { messages } from '../../kafka/wire/protocol/messages.js'
 import type { Range } from './server-codec.js'
 
 export interface RequestStart {
@@ -17,8 +18,6 @@ export interface RequestStart {
   /** Reads the rest of the request. */
   readonly rest: Reader
 }
-
-export const apiVersionsKey = 18
 
 /** Throws `MalformedError` on a frame that is too short. */
 export function readStart(frame: Buffer): RequestStart {
@@ -49,7 +48,7 @@ export function responseFrame(
   writer.int32(unknownSize).int32(correlationId)
   // The header of an ApiVersions response is never flexible: a client must be able to read it before it knows the
   // broker's versions.
-  new FieldWriter(writer, isFlexible && apiKey !== apiVersionsKey).end()
+  new FieldWriter(writer, isFlexible && apiKey !== messages.ApiVersions.apiKey).end()
   writeBody(new FieldWriter(writer, isFlexible))
   writer.int32At(0, writer.length - 4)
   return writer.bytes()

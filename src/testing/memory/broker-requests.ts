@@ -5,6 +5,7 @@
  */
 import type { Runtime } from '../../base/runtime.js'
 import type { Node } from '../../kafka/requests/api-table.js'
+import { codecs } from '../../kafka/wire/protocol/codecs.js'
 import type { Brokers } from './brokers.js'
 import { code } from './codes.js'
 import type { GroupCoordinators } from './group-coordinators.js'
@@ -12,7 +13,6 @@ import type { GroupOffsetStore } from './group-offsets.js'
 import { noLeader } from './partition.js'
 import { describeProducers, fetch, listOffsets, produce } from './partition-requests.js'
 import { ofEachPartition, refusalOf } from './refusal.js'
-import { seamVersions } from './seam-versions.js'
 import type { ServedName, ServedRequest, ServedResponse, ServedTable } from './served.js'
 import { absenceOf, consumerOffsetsTopic, isInternal, type MemoryTopic, type MemoryTopics } from './topics.js'
 import {
@@ -62,7 +62,7 @@ export function requestHandlers(parts: MemoryClusterParts): RequestHandlers {
   return {
     ApiVersions: () => ({
       errorCode: code.none,
-      apis: Object.values(seamVersions).map(({ apiKey, version }) => ({ apiKey, minVersion: 0, maxVersion: version })),
+      apis: Object.values(codecs).map(({ apiKey, maxVersion }) => ({ apiKey, minVersion: 0, maxVersion })),
       features: transactionVersion > 0 ? new Map([['transaction.version', transactionVersion]]) : new Map(),
     }),
     Metadata: (_, request) => metadata(parts, request),

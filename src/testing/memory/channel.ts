@@ -15,7 +15,7 @@ import {
   resetCostsAnother,
 } from '../../kafka/requests/connection.js'
 import type { EndTiming } from '../../kafka/requests/response-times.js'
-import { seamVersions } from './seam-versions.js'
+import { codecs } from '../../kafka/wire/protocol/codecs.js'
 import type { ServedName, ServedOutcome, ServedRequest, ServedResponse, ServingCluster } from './served.js'
 
 /** A request or a response on its way through the network. */
@@ -223,7 +223,8 @@ class Wire {
 
   async #serve(request: ServedRequest, onResponse: (response: ServedResponse) => void): Promise<void> {
     const { cluster, network } = this.#options
-    const { version } = seamVersions[request.api as ApiName]
+    // A request in the same process carries no version, but the response depends on it.
+    const version = codecs[request.api as ApiName].maxVersion
     const outcome: ServedOutcome = await cluster.serve(this.#nodeId, request, { version, clientId: null })
     if (outcome.kind === 'close') this.#break()
     if (outcome.kind !== 'response') return

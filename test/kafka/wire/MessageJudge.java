@@ -27,8 +27,11 @@ import org.apache.kafka.common.requests.RequestHeader;
 import org.apache.kafka.common.utils.ByteUtils;
 
 /**
- * For java-messages.live.test.ts: reads each request with Kafka's message classes, and makes up an answer from Kafka's schema of that
- * version. Both are reported as bytes that those classes wrote, and as their JSON.
+ * Reads messages with Kafka's message classes, and makes up others from Kafka's schemas. Each is reported as the bytes that those classes
+ * wrote, and as their JSON.
+ *
+ * A question with a `frame` is a whole request: the judge reads it, and makes up its answer. Any other question names an `apiKey`, a
+ * `version` and a `body`: the judge reads that body from `bytes`, or makes one up if the question has none.
  */
 public final class MessageJudge {
   private static final List<String> TEXTS = List.of("", "orders", "größe", "鍵", "x".repeat(200));
@@ -42,29 +45,52 @@ public final class MessageJudge {
     Random random = new Random(setup.get("seed").asLong());
     ArrayNode verdicts = mapper.createArrayNode();
     for (JsonNode asked : mapper.readTree(file)) {
-      ByteBuffer frame = ByteBuffer.wrap(HEX.parseHex(asked.get("frame").asText()));
-      frame.getInt();
-      RequestHeader header = RequestHeader.parse(frame);
-      short version = header.apiVersion();
-      ApiMessageType type = header.apiKey().messageType;
-      ApiMessage request = type.newRequest();
-      request.read(new ByteBufferAccessor(frame), version);
-
-      Struct made = struct(type.responseSchemas()[version], asked.get("isAboutOne").asBoolean(), random);
-      ByteBuffer bytes = ByteBuffer.allocate(2 * made.sizeOf());
-      write(made, bytes, random);
-      ApiMessage answer = type.newResponse();
-      answer.read(new ByteBufferAccessor(bytes.flip()), version);
-
-      ObjectNode verdict = verdicts.addObject();
-      verdict.put("clientId", header.clientId());
-      verdict.put("requestBytes", hex(header.data(), header.headerVersion()) + hex(request, version));
-      verdict.set("request", json(request, version));
-      var answerHeader = header.toResponseHeader();
-      verdict.put("answerBytes", hex(answerHeader.data(), answerHeader.headerVersion()) + hex(answer, version));
-      verdict.set("answer", json(answer, version));
+      if (asked.has("frame")) judgeFrame(asked, verdicts.addObject(), random);
+      else judgeBody(asked, verdicts.addObject(), random);
     }
     mapper.writeValue(file, verdicts);
+  }
+
+  private static void judgeFrame(JsonNode asked, ObjectNode verdict, Random random) throws Exception {
+    ByteBuffer frame = ByteBuffer.wrap(HEX.parseHex(asked.get("frame").asText()));
+    frame.getInt();
+    RequestHeader header = RequestHeader.parse(frame);
+    short version = header.apiVersion();
+    ApiMessageType type = header.apiKey().messageType;
+    ApiMessage request = type.newRequest();
+    request.read(new ByteBufferAccessor(frame), version);
+    ApiMessage answer = type.newResponse();
+    answer.read(new ByteBufferAccessor(madeUp(type.responseSchemas()[version], asked.get("isAboutOne").asBoolean(), random)), version);
+
+    verdict.put("clientId", header.clientId());
+    verdict.put("requestBytes", hex(header.data(), header.headerVersion()) + hex(request, version));
+    verdict.set("request", json(request, version));
+    var answerHeader = header.toResponseHeader();
+    verdict.put("answerBytes", hex(answerHeader.data(), answerHeader.headerVersion()) + hex(answer, version));
+    verdict.set("answer", json(answer, version));
+  }
+
+  private static void judgeBody(JsonNode asked, ObjectNode verdict, Random random) throws Exception {
+    try {
+      ApiMessageType type = ApiMessageType.fromApiKey(asked.get("apiKey").shortValue());
+      short version = asked.get("version").shortValue();
+      boolean isRequest = asked.get("body").asText().equals("request");
+      Schema schema = (isRequest ? type.requestSchemas() : type.responseSchemas())[version];
+      ByteBuffer bytes = asked.has("bytes") ? ByteBuffer.wrap(HEX.parseHex(asked.get("bytes").asText())) : madeUp(schema, false, random);
+      ApiMessage message = isRequest ? type.newRequest() : type.newResponse();
+      message.read(new ByteBufferAccessor(bytes), version);
+      if (bytes.hasRemaining()) throw new IllegalArgumentException(bytes.remaining() + " bytes are left over");
+      verdict.put("name", type.name).put("bytes", hex(message, version)).set("message", json(message, version));
+    } catch (RuntimeException error) {
+      verdict.put("error", error.toString());
+    }
+  }
+
+  private static ByteBuffer madeUp(Schema schema, boolean isAboutOne, Random random) {
+    Struct made = struct(schema, isAboutOne, random);
+    ByteBuffer bytes = ByteBuffer.allocate(2 * made.sizeOf());
+    write(made, bytes, random);
+    return bytes.flip();
   }
 
   /** Kafka's schemas lack the byte before a structure that may be null, which its message classes read. */

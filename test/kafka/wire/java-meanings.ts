@@ -4,9 +4,7 @@ import type { ApiName, ApiRequest } from '../../../src/kafka/requests/api-table.
 import type { ProducedBatch } from '../../../src/kafka/requests/record-types.js'
 import { encodeBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { packageVersion } from '../../../src/version.js'
-
-/** A message as Java's converters write it. A field is absent if the version lacks it. */
-export type Java = ReturnType<typeof JSON.parse>
+import type { Java } from './java-judge.js'
 
 export interface Meaning<A extends ApiName> {
   readonly requests: fc.Arbitrary<Omit<ApiRequest<A>, 'api'>>

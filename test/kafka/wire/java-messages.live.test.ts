@@ -1,18 +1,14 @@
 /** Every version of every codec against the message classes of Java's client, with generated requests and responses. */
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import fc from 'fast-check'
 import { beforeAll, expect, test } from 'vitest'
 import type { ApiName, ApiRequest } from '../../../src/kafka/requests/api-table.js'
 import type { ApiCodec } from '../../../src/kafka/wire/protocol/codec.js'
 import { codecs } from '../../../src/kafka/wire/protocol/codecs.js'
 import { decodePayload, encodeFrame } from '../../../src/kafka/wire/protocol/frame.js'
-import { runJava } from '../../support/java.js'
 import { describeWithBrokers } from '../../support/kafka-suites.js'
-import { type Java, type Meaning, meanings } from './java-meanings.js'
+import { askJudge, type Java, seed } from './java-judge.js'
+import { type Meaning, meanings } from './java-meanings.js'
 
-const seed = 890
 const samples = 30
 
 const messages = (Object.keys(codecs) as ApiName[]).flatMap((api) => {
@@ -50,20 +46,13 @@ describeWithBrokers("Java's message classes", () => {
   const verdicts = new Map<object, Java>()
 
   beforeAll(async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'mandate-messages-'))
-    try {
-      const file = join(folder, 'messages.json')
-      const asked = messages.flatMap(({ exchanges, meaning: { isAboutOne = false } }) =>
+    const judged = await askJudge(
+      messages.flatMap(({ exchanges, meaning: { isAboutOne = false } }) =>
         exchanges.map(({ frame }) => ({ frame: frame.toString('hex'), isAboutOne })),
-      )
-      await writeFile(file, JSON.stringify(asked))
-      await runJava('test/kafka/wire/MessageJudge', { file, seed })
-      const judged = JSON.parse(await readFile(file, 'utf8'))
-      for (const [index, exchange] of messages.flatMap(({ exchanges }) => exchanges).entries()) {
-        verdicts.set(exchange, judged[index])
-      }
-    } finally {
-      await rm(folder, { recursive: true })
+      ),
+    )
+    for (const [index, exchange] of messages.flatMap(({ exchanges }) => exchanges).entries()) {
+      verdicts.set(exchange, judged[index])
     }
   })
 

@@ -104,7 +104,6 @@ export function diagnosticsOf(
   const compilerOptions: ts.CompilerOptions = {
     ...options,
     noUnusedLocals: false,
-    isolatedDeclarations: false,
     declaration: false,
     paths: Object.fromEntries(entries.map(({ name, source }) => [name, [source]])),
     ...more,

@@ -7,8 +7,8 @@ import {
   RequestFailure,
   type RequestOptions,
 } from '../../../src/kafka/requests/connection.js'
+import { codecs } from '../../../src/kafka/wire/protocol/codecs.js'
 import { ForwardingConnection } from '../../../src/testing/forwarding-connection.js'
-import { seamVersions } from '../../../src/testing/memory/seam-versions.js'
 import { withCause } from '../../support/logger.js'
 import { clock, cluster, type WatchedClient, watchedClient } from '../../support/memory.js'
 
@@ -58,7 +58,7 @@ class ServerConnection extends ForwardingConnection {
     }
     const apis = (ranges: unknown): unknown =>
       (ranges as ApiResponse<'ApiVersions'>['apis']).filter(({ apiKey }) =>
-        lacks.every((api) => seamVersions[api].apiKey !== apiKey),
+        lacks.every((api) => codecs[api].apiKey !== apiKey),
       )
     return changed(await super.request<A>(node, channel, changed(request, fields), options), { apis, ...fields })
   }

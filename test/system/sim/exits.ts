@@ -1,6 +1,6 @@
 /** Members exit and are started again. Their notices arrive at once, never, late or twice. */
 import type { ApiRequest } from '../../../src/kafka/requests/api-table.js'
-import { seamVersions } from '../../../src/testing/memory/seam-versions.js'
+import { codecs } from '../../../src/kafka/wire/protocol/codecs.js'
 import { likelyLeader, oneOf } from './faults.js'
 import type { MemberLife } from './member-life.js'
 import { noticeIn } from './raw-registration.js'
@@ -48,7 +48,7 @@ function exit(world: World, life: MemberLife, lateMs: number): void {
   /** Only the broker that leads a partition takes its records. */
   function deliver(request: ApiRequest<'Produce'>): void {
     world.tell(`the notice of ${name} arrives late`)
-    const context = { version: seamVersions.Produce.version, clientId: null }
+    const context = { version: codecs.Produce.maxVersion, clientId: null }
     for (const { id } of cluster.nodes)
       if (cluster.accepts(id)) void cluster.serve(id, { ...request, acks: -1 }, context)
   }

@@ -1,7 +1,5 @@
 /**
  * What a codec is: one description of an API for a range of versions, its request written and its response read.
- *
- * Interface only. No version of a range raises the producer epoch (I4, constant token).
  */
 import type { ApiName, ApiRange, ApiRequest, ApiResponse } from '../../requests/api-table.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'

@@ -1,6 +1,5 @@
 /**
- * Fetch, without a session. Version 12 is the last that names topics by name, and the first that tells of a diverging
- * epoch.
+ * Fetch, without a session.
  *
  * The library's own topics are read at isolation 0, and `topics/read/markers.ts` resolves the markers. Users' topics
  * are read at isolation 1.
@@ -12,7 +11,8 @@ import type { Decompressed } from '../bytes/decompression.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'
 import { decodeBatches, encodedBatches } from '../bytes/record-batch.js'
 import type { ApiCodec, Decoded } from './codec.js'
-import { readPartitionsOfOneTopic, readTopics } from './topics.js'
+import { rangeOf } from './messages.js'
+import { partitionsOfOneTopic, readTopics, writeTopics } from './topics.js'
 
 const noReplica = -1
 const readUncommitted = 0
@@ -22,34 +22,34 @@ const sessionlessEpoch = -1
 const noLogStartOffset = -1n
 const divergingEpochTag = 0
 
-const api = { apiKey: 1, minVersion: 11, maxVersion: 12, flexibleFrom: 12 } as const
-
 export const fetch: ApiCodec<'Fetch'> = {
   name: 'Fetch',
-  ...api,
+  ...rangeOf('Fetch', 'sent'),
   encodeRequest: (writer, request, version) =>
     writeRequest(writer, { ...request, topics: [request] }, readUncommitted, version),
   decodeResponse: (reader, version, request) =>
     readResponse(reader, (decompressed) => ({
-      partitions: readPartitionsOfOneTopic(reader, () => {
-        let giveBack: (() => void) | undefined
-        const { lastStableOffset, abortedTransactions, ...partition } = readPartition(
-          reader,
-          version,
-          (bytes, number) => {
-            const needs = request?.partitions.find((asked) => asked.partition === number)?.needs
-            if (needs !== undefined && !('length' in needs)) giveBack = borrow(bytes)
-            return decodeBatches(bytes, decompressed, needs, request?.skipsMarkers, giveBack !== undefined)
-          },
-        )
-        return giveBack === undefined ? partition : { ...partition, giveBack }
-      }),
+      partitions: partitionsOfOneTopic(
+        readTopics(reader, () => {
+          let giveBack: (() => void) | undefined
+          const { lastStableOffset, abortedTransactions, ...partition } = readPartition(
+            reader,
+            version,
+            (bytes, number) => {
+              const needs = request?.partitions.find((asked) => asked.partition === number)?.needs
+              if (needs !== undefined && !('length' in needs)) giveBack = borrow(bytes)
+              return decodeBatches(bytes, decompressed, needs, request?.skipsMarkers, giveBack !== undefined)
+            },
+          )
+          return giveBack === undefined ? partition : { ...partition, giveBack }
+        }),
+      ),
     })),
 }
 
 export const fetchCommitted: ApiCodec<'FetchCommitted'> = {
   name: 'FetchCommitted',
-  ...api,
+  ...rangeOf('Fetch', 'sent'),
   encodeRequest: (writer, request, version) => writeRequest(writer, request, readCommitted, version),
   decodeResponse: (reader, version, request) =>
     readResponse(reader, (decompressed) => ({
@@ -67,16 +67,13 @@ function writeRequest(
 ): void {
   writer.int32(noReplica).int32(request.maxWaitMs).int32(request.minBytes).int32(request.maxBytes)
   writer.int8(isolation).int32(noSession).int32(sessionlessEpoch)
-  writer.array(request.topics, (_, { topic, partitions }) => {
-    writer.string(topic).array(partitions, (__, partition) => {
-      writer.int32(partition.partition).int32(partition.currentLeaderEpoch).int64(partition.offset)
-      if (version >= 12) writer.int32(partition.lastFetchedEpoch)
-      writer
-        .int64(noLogStartOffset)
-        .int32(partition.maxBytes ?? request.partitionMaxBytes)
-        .end()
-    })
-    writer.end()
+  writeTopics(writer, request.topics, (_, partition) => {
+    writer.int32(partition.partition).int32(partition.currentLeaderEpoch).int64(partition.offset)
+    if (version >= 12) writer.int32(partition.lastFetchedEpoch)
+    writer
+      .int64(noLogStartOffset)
+      .int32(partition.maxBytes ?? request.partitionMaxBytes)
+      .end()
   })
   writer.array([], () => {}) // Topics to forget, which only a session has.
   writer.string('').end()

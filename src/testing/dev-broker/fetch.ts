@@ -1,16 +1,17 @@
 /**
- * Fetch 4 to 12, without sessions: a client that asks for a session gets session 0, which means none (KIP-227).
+ * Fetch, read and written by hand. A client that asks for a session gets session 0, which means none (KIP-227).
  *
  * The size limits count the encoded bytes. As in Kafka the first batch of a response is sent whatever its size, since a
  * reader could otherwise never pass it; further batches are sent only if they fit.
  */
 
-import type { FieldWriter, TaggedField } from '../../../kafka/wire/bytes/fields.js'
-import { code } from '../../memory/codes.js'
-import type { FetchedPartition, ServedRequest, ServedResponse } from '../../memory/served.js'
-import { noThrottle, type ServerCodec } from '../server-codec.js'
-import { encodeStored } from '../stored-batch.js'
-import { readTopicPartitions, readTopics, writeTopics } from './shared-fields.js'
+import type { FieldWriter, TaggedField } from '../../kafka/wire/bytes/fields.js'
+import { rangeOf } from '../../kafka/wire/protocol/messages.js'
+import { readTopics, writeTopics } from '../../kafka/wire/protocol/topics.js'
+import { code } from '../memory/codes.js'
+import type { FetchedPartition, ServedRequest, ServedResponse } from '../memory/served.js'
+import { noThrottle, type ServerCodec } from './server-codec.js'
+import { encodeStored } from './stored-batch.js'
 
 type AskedFetch = Omit<ServedRequest<'Fetch'>, 'api'>
 
@@ -36,10 +37,7 @@ const divergingEpochTag = 0
 
 export const fetch: ServerCodec<FetchQuestion, FetchResponse> = {
   name: 'Fetch',
-  apiKey: 1,
-  minVersion: 4,
-  maxVersion: 12,
-  flexibleFrom: 12,
+  ...rangeOf('Fetch', 'served'),
   decodeRequest: (fields, version) => {
     fields.int32() // Replica.
     const maxWaitMs = fields.int32()
@@ -58,8 +56,9 @@ export const fetch: ServerCodec<FetchQuestion, FetchResponse> = {
       partitionFields.end()
       return { partition, currentLeaderEpoch, offset, lastFetchedEpoch, maxBytes: partitionMaxBytes }
     })
-    if (version >= 7) readTopicPartitions(fields) // Topics to forget, which only a session has.
+    if (version >= 7) readTopics(fields, () => fields.int32()) // Topics to forget, which only a session has.
     if (version >= 11) fields.string() // Rack.
+    fields.end()
     return { isolation, maxWaitMs, minBytes, maxBytes, sessionId, topics }
   },
   async serve({ sessionId, ...asked }, { ask }) {
@@ -74,6 +73,7 @@ export const fetch: ServerCodec<FetchQuestion, FetchResponse> = {
     writeTopics(fields, topics, (partitionFields, partition) => {
       writePartition(partitionFields, partition, isolation, version)
     })
+    fields.end()
   },
 }
 

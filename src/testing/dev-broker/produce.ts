@@ -1,15 +1,16 @@
 /**
- * Produce 3 to 11. Later versions add partitions to the transaction by themselves, which the cluster in memory does not
- * support.
+ * Produce, read and written by hand.
  *
  * A batch with bad bytes is refused here, and the cluster gets the other batches. With `acks` 0 there is no response,
  * so an error ends the connection: the client has no other way to notice it.
  */
-import { code } from '../../memory/codes.js'
-import type { ServedRequest, ServedResponse } from '../../memory/served.js'
-import { decodeProduced } from '../produced-batch.js'
-import { NoResponse, noThrottle, type ServerCodec } from '../server-codec.js'
-import { readTopics, writeTopics } from './shared-fields.js'
+
+import { rangeOf } from '../../kafka/wire/protocol/messages.js'
+import { readTopics, writeTopics } from '../../kafka/wire/protocol/topics.js'
+import { code } from '../memory/codes.js'
+import type { ServedRequest, ServedResponse } from '../memory/served.js'
+import { decodeProduced } from './produced-batch.js'
+import { NoResponse, noThrottle, type ServerCodec } from './server-codec.js'
 
 export interface ProduceQuestion {
   readonly transactionalId: string | null
@@ -30,10 +31,7 @@ const noOffset = -1n
 
 export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = {
   name: 'Produce',
-  apiKey: 0,
-  minVersion: 3,
-  maxVersion: 11,
-  flexibleFrom: 9,
+  ...rangeOf('Produce', 'served'),
   decodeRequest: (fields) => {
     const transactionalId = fields.nullableString()
     const acks = fields.int16()
@@ -44,6 +42,7 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
       partitionFields.end()
       return { partition, records }
     })
+    fields.end()
     return { transactionalId, acks, timeoutMs, topics }
   },
   async serve(question, { ask }) {
@@ -92,7 +91,7 @@ export const produce: ServerCodec<ProduceQuestion, ServedResponse<'Produce'>> = 
       }
       partitionFields.end()
     })
-    fields.int32(noThrottle)
+    fields.int32(noThrottle).end()
   },
 }
 
