@@ -83,6 +83,11 @@ test.each<[string, (batch: Batch) => Promise<unknown>]>([
   expect([thrown, cluster.committedOffsets('g')]).toMatchObject([{ code: 'TERM_ENDED' }, [{ offset: 80n }]])
 })
 
+test('a skipIf that the options inherit counts', async () => {
+  const inherited = ({ offsets }: Batch) => Object.assign(Object.create({ skipIf: () => true }), { offsets })
+  expect(await copyAllBut((batch) => leadership.send(tooLarge, inherited(batch)).catch(ignore))).toBeUndefined()
+})
+
 describe('an unrelated transact that fails', () => {
   const fail = (options?: Skipping) => failure(leadership.transact(() => Promise.reject(new Error('mine')), options))
   const outcomeOf = (ended: Promise<unknown>) => Promise.race([ended, clock.advance(1_000).then(() => 'reads')])
