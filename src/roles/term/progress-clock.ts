@@ -14,8 +14,8 @@ export class ProgressClock {
   readonly #runtime: Runtime
   readonly #timeoutMs: number
   readonly #waitingLoops = new Set<LoopWatch>()
-  /** The loops whose handlers hold a batch, and since when. The oldest batch comes first. */
-  readonly #heldSince = new Map<LoopWatch, number>()
+  /** The loops that are handling a batch, and since when. The oldest batch comes first. */
+  readonly #handlingSince = new Map<LoopWatch, number>()
   #loadingTables = 0
   /** A worker has started, and has not reported progress since. It may never do so. */
   #awaitsProgress = false
@@ -39,7 +39,7 @@ export class ProgressClock {
   start(onTimeout: () => void, keepsBatches = false): void {
     this.#onTimeout = onTimeout
     // A job's earlier run may have left a loop with a batch, and never return to it.
-    if (!keepsBatches) this.#heldSince.clear()
+    if (!keepsBatches) this.#handlingSince.clear()
     this.progress()
     this.#standOrRun()
   }
@@ -60,7 +60,7 @@ export class ProgressClock {
     this.#standOrRun()
   }
 
-  /** Until the next `progress`, the clock runs only while a loop holds a batch. */
+  /** Until the next `progress`, the clock runs only while a loop handles a batch. */
   standUntilProgress(): void {
     this.#awaitsProgress = true
     this.#standOrRun()
@@ -73,9 +73,9 @@ export class ProgressClock {
         this.#waitingLoops.add(loop)
         this.#standOrRun()
       },
-      holds: () => {
+      handles: () => {
         this.#waitingLoops.delete(loop)
-        this.#heldSince.set(loop, this.#now)
+        this.#handlingSince.set(loop, this.#now)
         this.#countFromOldestBatch()
         this.#standOrRun()
       },
@@ -111,18 +111,18 @@ export class ProgressClock {
   }
 
   #release(loop: LoopWatch): void {
-    if (this.#heldSince.delete(loop)) this.#countFromOldestBatch()
+    if (this.#handlingSince.delete(loop)) this.#countFromOldestBatch()
   }
 
-  /** A loop's step is progress only up to the oldest batch that is still held, so a busy loop hides no hung one. */
+  /** A loop's step is progress only up to the oldest batch in a handler, so a busy loop hides no hung one. */
   #countFromOldestBatch(): void {
-    const [oldest = this.#now] = this.#heldSince.values()
+    const [oldest = this.#now] = this.#handlingSince.values()
     this.#lastProgress = Math.max(this.#lastProgress, oldest)
   }
 
   #standOrRun(): void {
     const waits = this.#awaitsProgress || this.#waitingLoops.size > 0
-    if (this.#loadingTables > 0 || (waits && this.#heldSince.size === 0)) {
+    if (this.#loadingTables > 0 || (waits && this.#handlingSince.size === 0)) {
       this.#standsAt = this.#now
       return
     }
