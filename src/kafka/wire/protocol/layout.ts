@@ -80,6 +80,7 @@ export function between<Read, Written>(
   field: Field<Read, Written>,
   ...given: Fallback<Read, Written>
 ): Field<Read, Written | undefined> {
+  if (field.tagged !== undefined) throw new Error('A tagged field takes no versions; use `tagged` alone')
   const fallback = given[0] as Read & Written
   return {
     read: (from, version) => (version >= first && version <= last ? field.read(from, version) : fallback),
