@@ -12,6 +12,7 @@ import { copiesOf } from '../producer/byte-copy.js'
 import { Call, plainCaller } from '../producer/call.js'
 import { prepareRecords, type Sendable } from '../producer/codec.js'
 import { type PreparedSend, prepareSend } from '../producer/records.js'
+import { warnOfSeconds } from '../producer/seconds.js'
 import { termOf } from '../roles/term/leadership.js'
 import type { FakeLeadership } from './fake-leadership.js'
 import { makeStateTopics } from './fake-state-topics.js'
@@ -20,7 +21,7 @@ export const fakeStateTopic = '__state'
 
 export function fakeStorage(fleet: FleetName, entity: EntityName, leadership: FakeLeadership): EntityStorage {
   const term = termOf(leadership)
-  const { runtime } = term.services
+  const { runtime, diagnostics } = term.services
   const place = { topic: fakeStateTopic, partition: 0, entity, key: Buffer.from(entity) }
   const stamp = encodeStamp(stampHeaders({ role: term.role, term: term.number, token: term.token }))
   return {
@@ -45,7 +46,11 @@ export function fakeStorage(fleet: FleetName, entity: EntityName, leadership: Fa
 
     prepare(records: Sendable): readonly PreparedSend[] {
       makeStateTopics(leadership, records)
-      return copiesOf(prepareRecords(records, stamp, (record, stamp) => prepareSend(record, stamp, runtime)))
+      const sends = prepareRecords(records, stamp, (record, stamp) => prepareSend(record, stamp, runtime))
+      for (const { topic, timestampInSeconds } of sends)
+        if (timestampInSeconds !== undefined)
+          warnOfSeconds(diagnostics, term.token, { fleet, topic }, timestampInSeconds)
+      return copiesOf(sends)
     },
 
     commit(state: readonly StateRecord[], sends: readonly PreparedSend[]): Promise<unknown> {

@@ -27,6 +27,9 @@ function example(guide: string, heading: string, given = {}, around = (code: str
   return run(around(recipeOf(guide, `## ${heading}`)), client, { console, delay, once, ...given })
 }
 
+const archivedTimes = (): bigint[] =>
+  cluster.batches('archive', 0).flatMap(({ records }) => records.map(({ timestamp }) => timestamp))
+
 const stop = (running: Promise<unknown>): Promise<unknown> => clock.settle(Promise.all([running, client.close()]))
 
 describe('a leader', () => {
@@ -362,6 +365,17 @@ describe('a job', () => {
     })
   })
 
+  test('gives the copies in its archive the time of the run', async () => {
+    const startedAt = clock.wallNow()
+    cluster.createTopic('orders')
+    cluster.append('orders', 0, { records: [{ ...recordOf('old'), timestamp: BigInt(startedAt - 30 * 86_400_000) }] })
+    const running = example('jobs.md', 'Read in a job')
+    await until(() => values('archive').length > 0, 60_000)
+    await stop(running)
+    expect(values('archive')).toEqual(['old'])
+    expect(Math.min(...archivedTimes().map(Number))).toBeGreaterThanOrEqual(startedAt)
+  })
+
   test('stops by its signal', async () => {
     const later = (code: string) => code.replace('// Later:', 'await pause(5_000)')
     await clock.settle(example('jobs.md', 'Change, stop or remove a job', { pause }, later))
@@ -427,6 +441,7 @@ describe('a shard', () => {
     const heading = 'Move a consumer group to shards'
     await finish('billing', example('shards.md', heading, { fleet }, inShard), 26)
     expect(values('archive')).toEqual(['new'])
+    expect(archivedTimes()).not.toContain(BigInt(Date.parse('2025-03-02')))
   })
 })
 
