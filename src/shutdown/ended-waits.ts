@@ -3,7 +3,7 @@
  * still reject, for the programs that catch the error, so only a rejection that no code handles is dropped here.
  */
 
-import { isCoordinationError, isRefusedCall } from '../base/errors.js'
+import { isCoordinationError } from '../base/errors.js'
 import { isError } from '../base/thrown.js'
 
 /** Lasts until the process exits. Every other error gets the treatment that it would get without these listeners. */
@@ -20,16 +20,11 @@ export function tolerateEndedWaits(report: (error: unknown) => void): void {
   })
 }
 
-/** Whether the rejected call was the work of a role or an entity, such as a write, and not only a wait. */
-export function isCutWork(error: unknown): boolean {
-  return isCoordinationError(error, 'RESIGNED') || isCoordinationError(error, 'NOT_OWNER') || isRefusedCall(error)
-}
-
 /** A shutdown closes the client, resigns its roles and gives its entities away. */
 function isFromShutdown(thrown: unknown): boolean {
   // Node's own functions wrap the reason of a signal, such as `leadership.signal`.
   const error = isError(thrown) && thrown.name === 'AbortError' ? thrown.cause : thrown
   // `retriable: false` marks a bug of the program.
   if (isCoordinationError(error, 'CLOSED')) return error.retriable !== false
-  return isCutWork(error)
+  return isCoordinationError(error, 'RESIGNED') || isCoordinationError(error, 'NOT_OWNER')
 }

@@ -1,7 +1,7 @@
 /** `gracefulShutdown`: the steps that stop a service, their order, and the share of the time that each gets. */
+import { type CoordinationError, isCoordinationError } from '../base/errors.js'
 import { type Runtime, sleep, waitAtMost } from '../base/runtime.js'
 import { type ClientInternals, internalsOf } from '../client/internals.js'
-import { isCutWork } from './ended-waits.js'
 import { checkOptions, type ShutdownOptions, type ShutdownResult } from './options.js'
 import { exitOnSignals } from './process-exit.js'
 import { ServerDrain } from './server-drain.js'
@@ -12,8 +12,6 @@ const defaultTimeoutMs = 20_000
 const shares = { leave: 0.5, drain: 0.8, close: 0.9 }
 
 const unwindMs = 100
-const lateWorkMessage =
-  'The shutdown has refused a write, a call of an entity or other late work, and no code handled the error. Await all running work in stop(), before the function of lead() returns, or before you respond to a request'
 
 /**
  * The drains that have begun, by client. The requests of one call's server need the client that another call closes.
@@ -60,12 +58,18 @@ export function gracefulShutdown(options: ShutdownOptions): () => Promise<Shutdo
     running: () => drain?.running ?? 0,
     alert,
     reportEndedWait(err) {
-      if (isCutWork(err)) diagnostics.warn({ err }, lateWorkMessage, 'cut-work')
-      else diagnostics.debug({ err }, 'The shutdown ended a call whose rejection no code handles')
+      // Any other error is the `AbortError` of a function that has obeyed its signal, as the program asked it to.
+      if (isCoordinationError(err)) diagnostics.warn({ err }, unhandledText(err), 'cut-work')
+      else diagnostics.debug({ err }, 'The shutdown aborted a signal, and no code handled the AbortError')
     },
     timeoutMs,
   })
   return stop
+}
+
+/** The error does not say whether its call would have changed anything, so the text has advice for both cases. */
+function unhandledText({ code, message }: CoordinationError): string {
+  return `The shutdown has refused a write or ended another call, and no code handled the error (${code}: ${message}). Await all running work in stop(), before the function of lead() returns, or before you respond to a request. If the call only waits, as acquire() and watch() do, catch its error`
 }
 
 async function shutDown(

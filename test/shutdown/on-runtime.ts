@@ -38,15 +38,20 @@ async function expectQuietExit(child: Child): Promise<void> {
   expect(said(child)).toContain('cleaned up')
 }
 
-const waits = [
+const quietWaits = ['join', 'lead and schedule', 'the sleep of a leader']
+const unhandledCalls = [
   'acquire',
   'watch',
-  'join',
   'calls that nothing awaits',
   'lead in a loop',
   'open after a late join',
-  'the sleep of a leader',
   'updates',
+  'the writes of a leader',
+  'a poll that stop() does not await',
+  'the calls of an entity',
+  'a late call',
+  'a late open',
+  'a late update',
 ]
 
 export function testWaits(command: Command): void {
@@ -57,17 +62,14 @@ export function testWaits(command: Command): void {
     return child
   }
 
-  test.each(waits)('SIGTERM ends %s quietly', async (wait) => await expectQuietExit(await stopped(wait)))
+  test.each(quietWaits)('SIGTERM ends %s quietly', async (wait) => await expectQuietExit(await stopped(wait)))
 
-  test.each(['the writes of a leader', 'a poll that stop() does not await', 'the calls of an entity', 'a late call'])(
-    'SIGTERM ends %s with a warning',
-    async (wait) => {
-      const child = await stopped(wait)
-      expect((await child.ended).code).toBe(0)
-      expect(child.stderr).toContain('The shutdown has refused a write')
-      expect(said(child)).toContain('cleaned up')
-    },
-  )
+  test.each(unhandledCalls)('SIGTERM ends %s with a warning', async (wait) => {
+    const child = await stopped(wait)
+    expect((await child.ended).code).toBe(0)
+    expect(child.stderr.match(/The shutdown has refused a write.*\((CLOSED|RESIGNED|NOT_OWNER): /g)).toHaveLength(1)
+    expect(said(child)).toContain('cleaned up')
+  })
 
   test('a program that catches CLOSED gets it', async () => {
     const child = await stopped('caught')

@@ -4,12 +4,9 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { defineEntity } from '../../../src/entities/index.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient, gracefulShutdown, isCoordinationError } from '../../../src/index.js'
-import { silentLogger } from '../../support/logger.js'
 
 const say = (event: string): void => console.log(JSON.stringify({ event }))
-// An update meets the closed fleet or the lost entity by chance, and only the second prints a warning.
-const logger = process.argv[2] === 'updates' ? silentLogger : undefined
-const client = new CoordinationClient({ kafka: { brokers: process.env.KAFKA_BROKERS ?? '' }, logger })
+const client = new CoordinationClient({ kafka: { brokers: process.env.KAFKA_BROKERS ?? '' } })
 const fleet = new Fleet({ client, name: 'counters', durable: { initial: () => ({ count: 0 }) } })
 // The timer gives an unhandled rejection its chance to end the process.
 gracefulShutdown({ client, timeoutMs: 3_600_000, cleanup: () => delay(50).then(() => say('cleaned up')) })
@@ -84,6 +81,19 @@ const waits: Record<string, () => unknown> = {
     await client.close()
     void counters.get('ann').add()
   },
+  'a late open': async () => {
+    await fleet.join()
+    await waiting(signalled)
+    await client.close()
+    void fleet.open('ann')
+  },
+  'a late update': async () => {
+    await fleet.join()
+    const counter = await fleet.open('ann')
+    await waiting(signalled)
+    await client.close()
+    void counter.update((state) => ++state.count)
+  },
   updates: async () => {
     await fleet.join()
     await forEver(async () => {
@@ -91,6 +101,13 @@ const waits: Record<string, () => unknown> = {
       await counter.update((state) => ++state.count)
     })
   },
+  'lead and schedule': () =>
+    waiting(
+      Promise.all([
+        client.lead('taken', async () => undefined),
+        client.schedule('job', '0 0 1 1 *', async () => undefined),
+      ]),
+    ),
   caught: () => standBy().catch((error: unknown) => say(isCoordinationError(error) ? error.code : 'other')),
   'a fault at the top level': () => standBy().catch(fail),
   'a fault in a promise': () => standBy().finally(() => setTimeout(() => void Promise.resolve().then(fail))),
