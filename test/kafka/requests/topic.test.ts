@@ -35,14 +35,17 @@ function withReplicas(replicas: readonly number[]) {
   return { ...log, partitions: log.partitions.map((partition) => ({ ...partition, replicas })) }
 }
 
-/** Missing until it is made. The cluster `holds` so many replicas, and Kafka's own topics lie on the brokers `internalOn`. */
-function missing(brokers = 3, { holds = brokers, internalOn = [] as readonly number[] } = {}): World {
+/** Missing until it is made. The cluster `holds` so many replicas, and the topic `shownBy` lies on the brokers `internalOn`. */
+function missing(
+  brokers = 3,
+  { holds = brokers, internalOn = [] as readonly number[], shownBy = '__transaction_state' } = {},
+): World {
   const cluster = world()
   let isMade = false
   cluster.connection.always('DescribeConfigs', configs())
   cluster.connection.always('Metadata', ({ request }) => ({
     ...(isMade || request.topics.length === 0 ? metadataOf(request.topics) : absent(topic)),
-    ...(request.topics.includes('__transaction_state') && { topics: [withReplicas(internalOn)] }),
+    ...(request.topics.includes(shownBy) && { topics: [withReplicas(internalOn)] }),
     brokers: Array.from({ length: brokers }, (_, id) => ({ id: id + 1, host: 'h', port: 1 })),
   }))
   cluster.connection.always('FindCoordinator', lookup(0))
@@ -231,8 +234,8 @@ describe('a topic that is missing', () => {
     ['one of three is down', 2, { holds: 3, internalOn: [1, 2, 3] }, '3 2', false],
     ['one of three is down, and no topic lists it', 2, { holds: 3 }, '3 2', false],
     ['two of three are down', 1, { holds: 3, internalOn: [1, 2, 3] }, '3 2', false],
-    ['one of three is down, with ZooKeeper', 2, { internalOn: [1, 2, 3] }, '2 1', true],
-    ['two of three are down, with ZooKeeper', 1, { internalOn: [1, 2, 3] }, '1 1', true],
+    ['two are up, with ZooKeeper, and no topic lists the brokers', 2, {}, '2 1', true],
+    ['one is up, and the transaction log has one replica', 1, { holds: 3, internalOn: [1] }, '1 1', false],
     ['one of two is down', 1, { holds: 2, internalOn: [1, 2] }, '2 1', false],
     ['there are only two', 2, { internalOn: [1, 2] }, '2 1', false],
     ['a service shows one broker, and accepts anything', 1, { holds: 9 }, '1 1', false],
@@ -245,6 +248,41 @@ describe('a topic that is missing', () => {
     expect(ensured.now().value?.warnings).toEqual(
       isWarned ? [expect.stringContaining(`replication factor ${live}`)] : [],
     )
+  })
+
+  describe.each([
+    [2, [1, 2, 3]],
+    [1, [1, 2, 3]],
+    [1, [1, 2]],
+    [2, [1, 2, 3, 4, 5]],
+  ])('with ZooKeeper, while only %i of the brokers %j are up', (live, internalOn) => {
+    async function outcomeOf(cluster: World, changes: Partial<TopicSpec>) {
+      const ensured = ensure(cluster, changes)
+      await cluster.runtime.advance(500)
+      const fewest = Math.min(...cluster.connection.of('CreateTopics').map((one) => one.request.replicationFactor))
+      return { ...ensured.now(), fewest }
+    }
+    const wayOut = `Start the other brokers, or set the option replicationFactor (--replication-factor) to ${live}`
+    const refusal = {
+      error: { code: 'TOPIC', message: expect.stringContaining(wayOut) },
+      fewest: Math.min(3, internalOn.length),
+    }
+
+    test('is refused, with the way out', async () => {
+      expect(await outcomeOf(missing(live, { internalOn }), {})).toMatchObject(refusal)
+    })
+
+    test('is refused if only another topic of the library shows those brokers', async () => {
+      const cluster = missing(live, { internalOn, shownBy: 'sibling' })
+      expect(await outcomeOf(cluster, { sibling: 'sibling' })).toMatchObject(refusal)
+    })
+
+    test.each([{ replicationFactor: live }, { isTemporary: true }])('is created with %j', async (changes) => {
+      expect(await outcomeOf(missing(live, { internalOn }), changes)).toMatchObject({
+        state: 'fulfilled',
+        fewest: live,
+      })
+    })
   })
 
   describe('on a cluster that shows no topic of its own', () => {
