@@ -49,10 +49,10 @@ export interface ReadOptions extends TableOptions {
   readonly until?: 'end' | undefined
   /**
    * The maximum number of messages in one batch. The default and the upper limit are 5000, and a greater value causes a
-   * warning. Batches are smaller if the client reads many partitions. Lower it if your handler is slow.
+   * warning. Batches are smaller if the client reads many partitions.
    *
-   * Without this option, a leader under `progressTimeoutMs` begins with one message, and fits each batch to the speed
-   * of your handler.
+   * Without this option, a loop with a `groupId` or under `progressTimeoutMs` begins with one message, and fits each
+   * batch to the speed of your handler.
    */
   readonly maxMessages?: number | undefined
 }

@@ -80,7 +80,8 @@ describe('a batch', () => {
     createTopics(16)
     const { leadership } = await leader()
     const sizes: number[] = []
-    follow(leadership.read('in', across), (batch) => sizes.push(batch.messages.length) && copier(leadership)(batch))
+    const batches = leadership.read('in', { ...across, maxMessages: 100 })
+    follow(batches, (batch) => sizes.push(batch.messages.length) && copier(leadership)(batch))
     await clock.advance(1_000)
     const commits = cluster.rule({ api: 'EndTxn', times: 1e6 }, { do: 'delay', ms: 200 }).treated
     write(0, ['first'])
@@ -96,7 +97,7 @@ describe('a batch', () => {
 
   test.each([
     { bound: 'maxMessages', maxMessages: 7, each: 4, bytes: 1, sizes: [7, 7, 2] },
-    { bound: '5000 messages', maxMessages: undefined, each: 1_300, bytes: 1, sizes: [5_000, 200] },
+    { bound: '5000 messages', maxMessages: 6_000, each: 1_300, bytes: 1, sizes: [5_000, 200] },
     // Key and value have 200,000 bytes together, so the sixth message passes 1 MiB.
     { bound: '1 MiB', maxMessages: undefined, each: 2, bytes: 100_000, sizes: [6, 2] },
   ])('keeps to $bound as a whole', async ({ maxMessages, each, bytes, sizes }) => {

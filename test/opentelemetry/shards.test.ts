@@ -13,7 +13,7 @@ recordEachTest()
 test('a batch of ten traces links to all of them, and each output continues the trace of its input', async () => {
   createTopics(1)
   const { client } = lead('a', 1, async (shard) => {
-    for await (const { messages, offsets } of shard.read('in', group)) {
+    for await (const { messages, offsets } of shard.read('in', { ...group, maxMessages: 10 })) {
       await inSpan('batch', async (span) => {
         span.addLinks(linksTo(messages))
         const outputs = messages.map((message) => {

@@ -43,7 +43,7 @@ export interface FeedPlan {
 
 /** @throws `CONFIG` */
 export function feedPlanOf(fleet: FleetName, topic: string, toMessages: ToMessages, options: FeedOptions): FeedPlan {
-  // A feed commits within a batch, so it sets maxMessages to turn off the warning about slow batches.
+  // A feed commits and stops within a batch, so its batches need not fit its function.
   const { groupId = defaultGroupOf(fleet), from, maxMessages = maxBatchMessages, deadLetters } = options
   const read = { groupId, from, maxMessages }
   readPlanOf('shard.read', [topic], read)

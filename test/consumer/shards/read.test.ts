@@ -109,12 +109,12 @@ describe('each message has its effect once', () => {
         return sleep(clock, 3_000)
       })
     const a = lead('a', 1, work)
-    await until(() => calls === 10)
+    await until(() => calls === 3)
     lead('b', 1, work)
     await clock.advance(1_000)
     write(0, ['10'])
     await clock.settle(a.fleet.leave())
-    await until(() => offsetOf(0) === 11n)
+    await until(() => offsetOf(0) === 11n, 60_000)
     expect([calls, copied()]).toEqual([11, numbers(11)])
   })
 
@@ -223,7 +223,7 @@ describe("the group's offset", () => {
     createTopics(1)
     write(0, numbers(1_001))
     const a = lead('a', 1, async (shard) => {
-      for await (const { offsets } of shard.read('in', group))
+      for await (const { offsets } of shard.read('in', { ...group, maxMessages: 1_001 }))
         await shard.send([], { offsets }).then(() => a.link.cut())
     })
     await until(() => offsetOf(0) === 1_001n)

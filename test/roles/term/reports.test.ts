@@ -244,8 +244,7 @@ test("the warning of a leader's read loop carries the role", async () => {
   const { leadership, warnings } = await leading()
   await clock.settle(leadership.send(Array.from({ length: 200 }, () => record('order'))))
   await clock.settle(leadership.read('orders', { groupId: 'billing' }).next())
-  await until(() => warnings('handling a batch').length > 0, 120_000)
-  expect(warnings('handling a batch')).toMatchObject([{ role: 'pump' }])
+  expect(warnings('has no offset')).toMatchObject([{ role: 'pump' }])
 })
 
 test('an abort that fails at the log-in ends the term with that cause', async () => {
