@@ -50,6 +50,15 @@ export interface MessageStats {
 /** Gets the time that it may take in ms, if the caller of `close` named one. It must not reject. */
 export type Closer = (timeoutMs: number | undefined) => Promise<void>
 
+/** A fleet of which the client is a member, or which it is joining. */
+export interface JoinedFleet {
+  readonly name: string
+  readonly leave: Closer
+  /** It is cheaper than `stats`. */
+  isHealthy(): boolean
+  stats(): FleetStats
+}
+
 export interface ClientInternals {
   /** Only `testEntities` sets it, before the client joins a fleet. */
   testTime?: TestTime
@@ -70,7 +79,8 @@ export interface ClientInternals {
   readonly busyCallers: Set<{ untilCallsEnd(): Promise<unknown> }>
   /** Set when the shutdown begins that wait. A later call would be cut off with an unknown outcome. */
   refusesCalls: boolean
-  registerFleet(stats: () => FleetStats, leave: Closer): () => void
+  /** Returns how to undo the registration. */
+  registerFleet(fleet: JoinedFleet): () => void
   /** Leaves all fleets for good, as the first step of a shutdown. */
   leaveFleets(timeoutMs: number): Promise<void>
   /** Whether `leaveFleets` was called. No fleet may be joined after that. */

@@ -93,7 +93,8 @@ describe('a standby', () => {
       lastError: { message: 'no coordinator', msAgo: 1 },
     })
     campaign.succeeded()
-    expect(told()).toMatchObject({ isHealthy: true, lastError: { message: 'no coordinator' } })
+    expect(told()?.isHealthy).toBe(true)
+    expect(told()).not.toHaveProperty('lastError')
   })
 
   test('whose campaign ended of itself is not healthy until another begins', () => {

@@ -1,6 +1,6 @@
 // These routes send no request to Kafka, so they also respond during an outage.
 import { Controller, Get, ServiceUnavailableException } from '@nestjs/common'
-import { CoordinationClient, type RoleHealth } from 'mandate'
+import { type ClientHealth, CoordinationClient, type RoleHealth } from 'mandate'
 import { role } from './leader.service.js'
 
 @Controller()
@@ -18,9 +18,9 @@ export class LeaderController {
   // Use this route for alerts, and not for probes, because an outage of Kafka fails it in all replicas.
   // It leaves out the texts of errors, which can hold addresses and users' data.
   @Get('health')
-  health(): { isHealthy: boolean; roles: Pick<RoleHealth, 'role' | 'activity'>[] } {
-    const { isHealthy, roles } = this.client.health()
-    const health = { isHealthy, roles: roles.map(({ role, activity }) => ({ role, activity })) }
+  health(): { isHealthy: boolean; roles: Pick<RoleHealth, 'role' | 'activity'>[]; fleets: ClientHealth['fleets'] } {
+    const { isHealthy, roles, fleets } = this.client.health()
+    const health = { isHealthy, roles: roles.map(({ role, activity }) => ({ role, activity })), fleets }
     if (!isHealthy) throw new ServiceUnavailableException(health)
     return health
   }
