@@ -80,9 +80,18 @@ export class RoleRegistry {
     return this.#dropped
   }
 
-  /** Takes a status from the watch, which is newer than any status from a list. */
+  /**
+   * Takes a status from the watch, which is newer than any status from a list. A watch that is cut off reports
+   * `unknown` without a holder. The role then becomes outdated, so that the console still shows who led it last.
+   */
   putWatched(status: LeadershipStatus): void {
-    this.#put(status, false, this.#runtime.monotonicNow())
+    const now = this.#runtime.monotonicNow()
+    const known = this.#entries.get(status.role)
+    if (status.state !== 'unknown' || known?.view.status.lease === undefined) this.#put(status, false, now)
+    else {
+      known.watchedAt = now
+      this.#outdate(known)
+    }
   }
 
   /**
@@ -133,10 +142,8 @@ export class RoleRegistry {
   /** Call it while the cluster is silent. A role whose lease has run out becomes outdated: it may have a new holder. */
   outdateExpired(): void {
     const now = this.#runtime.monotonicNow()
-    for (const [role, entry] of this.#entries) {
-      if (entry.view.isOutdated || now - entry.view.putAt < leaseLeftMs(entry.view.status)) continue
-      entry.view = { ...entry.view, isOutdated: true }
-      this.#changed(role)
+    for (const entry of this.#entries.values()) {
+      if (now - entry.view.putAt >= leaseLeftMs(entry.view.status)) this.#outdate(entry)
     }
   }
 
@@ -156,6 +163,12 @@ export class RoleRegistry {
   /** The terms that the console saw, oldest first. */
   terms(role: string): readonly SeenTerm[] {
     return this.#entries.get(role)?.terms ?? []
+  }
+
+  #outdate(entry: RegisteredRole): void {
+    if (entry.view.isOutdated) return
+    entry.view = { ...entry.view, isOutdated: true }
+    this.#changed(entry.view.status.role)
   }
 
   #put(status: LeadershipStatus, wasAsked: boolean, watchedAt: number): void {

@@ -127,7 +127,9 @@ export class Peers {
     const { fleet } = this.#log.view
     try {
       const roles = new Set([memberRole(fleet, member)])
-      const statuses = new Watch(services, roles, [peer.over.signal, closing], { mayLag: true, ages: this.#ages })
+      // Only the dated leases are shown to users. Decisions go by the last state that was read.
+      const manner = { mayLag: true, ages: this.#ages, keepsLastKnown: this.#ages === undefined }
+      const statuses = new Watch(services, roles, [peer.over.signal, closing], manner)
       for await (const { state } of statuses) this.#track(member, peer, state)
     } catch (error) {
       if (peer.over.signal.aborted || closing.aborted) return

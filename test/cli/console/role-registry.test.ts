@@ -3,6 +3,8 @@
 import { describe, expect, test } from 'vitest'
 import { timelineOf } from '../../../src/cli/console/histories.js'
 import { RoleRegistry } from '../../../src/cli/console/role-registry.js'
+import { leadershipStatus } from '../../../src/election/status.js'
+import { parseRole } from '../../../src/format/names.js'
 import { FencingToken } from '../../../src/format/token.js'
 import { ManualClock } from '../../../src/testing/clock.js'
 import type { RoleFields } from './fake-client.js'
@@ -201,4 +203,18 @@ describe('the timeline of a role', () => {
     const succeeded = pastTerm({ holder: 'node-a', term: 10n, ending: 'succeeded', endedAt: 8_000n })
     expect(timelineOf([succeeded], [expired])).toMatchObject([{ ending: 'succeeded', endedAt: '8000' }])
   })
+})
+
+test('a watch that is cut off outdates the role, and the last holder and its term stay', async () => {
+  const { runtime, book, tell, terms } = world()
+  tell()
+  const { status } = book.view('orders') ?? {}
+  const before = terms()
+  await runtime.advance(40_000)
+  const context = { now: 0, observedAt: 0, ownRegistration: undefined, liveSince: 0, authority: 'unknown' } as const
+  book.putWatched(leadershipStatus(undefined, { role: parseRole('orders'), ...context }))
+  expect(book.view('orders')).toMatchObject({ status, isOutdated: true, changedAt: undefined })
+  tell()
+  expect(book.view('orders')).toMatchObject({ isOutdated: false, changedAt: undefined })
+  expect(terms()).toEqual(before)
 })

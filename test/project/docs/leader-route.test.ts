@@ -55,15 +55,15 @@ describe.each([
     expect((await ask())[1]).toEqual([200, { holder: 'b', isSelf: true }])
   })
 
-  test('an observer gives its last status, and the true one afterwards', async () => {
-    const { term } = await clock.settle(clientOf('a').acquire('controller'))
+  test('an observer names no leader, and the true one afterwards', async () => {
+    await clock.settle(clientOf('a').acquire('controller'))
     const observer = clientOf('observer')
     const { ask, ended } = await serve('In any other process', observer)
     await clock.advance(1_000)
 
     stopKafka()
     await clock.advance(60_000)
-    expect(await ask()).toMatchObject([200, { state: 'held', holder: 'a', term: String(term) }])
+    expect(await ask()).toMatchObject([503, { state: 'unknown' }])
     startKafka()
     await clock.advance(60_000)
     expect(await ask()).toMatchObject([503, { state: 'expired', holder: 'a' }])

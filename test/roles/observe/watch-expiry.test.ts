@@ -19,11 +19,11 @@ test('an observer that was cut off takes no healthy leader for expired, and a de
   observersLink.heal()
   await clock.advance(20_000)
   expect(leadership.signal.aborted).toBe(false)
-  expect(told).toEqual(['held'])
+  expect(told).toEqual(['held', 'unknown', 'held'])
 
   leadersLink.cut()
   await clock.advance(30_100)
-  expect(told).toEqual(['held', 'expired'])
+  expect(told.slice(3)).toEqual(['expired'])
   stop.abort()
   await clock.settle(watching)
   await clock.settle(Promise.all([leader.close(), observer.close()]))
@@ -42,4 +42,48 @@ test("another role's renewals do not put off the news that a lease has expired",
   link.cut()
   await clock.advance(6_100)
   expect(told.slice(2)).toEqual(['orders expired'])
+})
+
+test.each([
+  ['silence', 'orders'],
+  ['cut', 'orders'],
+  ['silence', undefined],
+] as const)('after a %s, a watch of %s names no leader whose lease has run out', async (outage, roles) => {
+  freshCluster()
+  const link = cluster.link()
+  const first = await clock.settle(newClient({ memberId: 'first', leaseMs: 6_000 }).acquire('orders'))
+  const told: unknown[] = []
+  void (async () => {
+    for await (const { state, leader, holder } of newClient({ kafka: link }).watch(roles))
+      told.push([state, leader, holder])
+  })().catch(() => undefined)
+  await clock.advance(5_000)
+  link[outage]()
+  await clock.settle(first.resign())
+  await clock.settle(newClient({ memberId: 'second', leaseMs: 6_000 }).acquire('orders'))
+  await clock.advance(8_000)
+  expect(told.slice(1)).toEqual([['unknown', undefined, undefined]])
+  await clock.advance(100_000)
+  expect(told).toHaveLength(2)
+  link.heal()
+  await clock.advance(20_000)
+  expect(told.slice(2)).toEqual([['held', 'second', 'second']])
+})
+
+test('a watch that was cut off while the leader died yields the expiry once it can read', async () => {
+  freshCluster()
+  const [leadersLink, link] = [cluster.link(), cluster.link()]
+  await clock.settle(newClient({ kafka: leadersLink, leaseMs: 6_000 }).acquire('orders'))
+  const told: string[] = []
+  void (async () => {
+    for await (const { state } of newClient({ kafka: link }).watch('orders')) told.push(state)
+  })().catch(() => undefined)
+  await clock.advance(5_000)
+  leadersLink.cut()
+  await clock.advance(1_000)
+  link.cut()
+  await clock.advance(30_000)
+  link.heal()
+  await clock.advance(20_000)
+  expect(told).toEqual(['held', 'unknown', 'expired'])
 })
