@@ -46,7 +46,7 @@ MAX_TEXT_BYTES = 512
 KINDS = ("member", "entity", "load", "weight", "drain", "decommission", "move")
 AXES = ("event_loop", "cpu", "sends", "custom")
 STATES = ("member", "gone")
-REASONS = ("placement", "load", "drain", "operator", "share")
+REASONS = ("placement", "load", "drain", "operator", "share", None, "blocked")  # 5 stays unknown.
 
 
 # The format
@@ -242,7 +242,7 @@ def decode_entity(data):
     found = cursor.tagged(ENTITY_TAGS)
     cursor.end()
     reason = found.pop("reason", -1)
-    known = {"reason": REASONS[reason]} if 0 <= reason < len(REASONS) else {}
+    known = {"reason": REASONS[reason]} if 0 <= reason < len(REASONS) and REASONS[reason] else {}
     return {"owner": owner, "session": session, "since": since, "clean": False, **found, **known}
 
 
@@ -611,7 +611,7 @@ def entities():
     yield "whole", {**owned, **left, "reason": "load", "term": 4712}
     for field, value in {**left, "term": 0}.items():
         yield f"{field}-alone", {**vacant, field: value}
-    for reason in REASONS:
+    for reason in filter(None, REASONS):
         yield f"reason-{reason}", {**owned, "reason": reason}
     for session in (0, INT64_MAX):
         yield f"session-{session}", {**owned, "session": session}

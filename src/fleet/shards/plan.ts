@@ -119,8 +119,8 @@ export function weightOf({ row }: Participant): number {
 }
 
 /**
- * The fair share, with operators' moves counted as made. A member that has too many gives those away last, and the
- * newest of them last of all. So the move of a shard becomes an exchange.
+ * The fair share, with operators' moves counted as made. A member that has too many gives moved and blocked shards away
+ * last, and the newest of them last of all. So the move of a shard becomes an exchange.
  */
 function shareAfterMoves(
   view: FleetView,
@@ -132,7 +132,8 @@ function shareAfterMoves(
     const to = requestedMove(view, name)?.to
     const asked = recipients.some(({ id }) => id === to) ? to : undefined
     const newest = view.entities.newest.get(name)
-    const movedAt = newest?.row?.reason === 'operator' ? Number(newest.offset) : -1
+    const reason = newest?.row?.reason
+    const movedAt = reason === 'operator' || reason === 'blocked' ? Number(newest?.offset) : -1
     return { number, asked, movedAt: asked === undefined ? movedAt : Number.MAX_SAFE_INTEGER }
   })
   // `share` lets an owner keep the first of its shards.

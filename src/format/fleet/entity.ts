@@ -42,8 +42,10 @@ import {
  * - `drain`: the previous owner was drained or has left.
  * - `operator`: an operator moved the entity.
  * - `share`: the entity is a shard, and belongs to this member's share of its set.
+ * - `blocked`: the entity is a shard that its previous owner could not start, because the work of a lost term still ran
+ *   there.
  */
-export type EntityReason = 'placement' | 'load' | 'drain' | 'operator' | 'share'
+export type EntityReason = 'placement' | 'load' | 'drain' | 'operator' | 'share' | 'blocked'
 
 /** Who serves an entity, and how its last term ended. */
 export interface EntityRow {
@@ -65,7 +67,16 @@ export interface EntityRow {
 
 const noSession = -1n
 const noOwner = new Uint8Array(0)
-const reasons: readonly EntityReason[] = ['placement', 'load', 'drain', 'operator', 'share']
+/** By number. A published golden vector has 5 as its unknown reason, so no reason may get that number. */
+const reasons: readonly (EntityReason | undefined)[] = [
+  'placement',
+  'load',
+  'drain',
+  'operator',
+  'share',
+  undefined,
+  'blocked',
+]
 const tags = ['last_member', 'clean', 'note', 'reason', 'term'] as const
 
 /** The bytes of an entity's row. Throws `CONFIG` for a field that does not fit. */

@@ -72,7 +72,7 @@ const entities: fc.Arbitrary<EntityRow> = fc.record(
     lastMember: fc.option(member, { nil: undefined }),
     isClean: fc.boolean(),
     note: text,
-    reason: fc.constantFrom('placement', 'load', 'drain', 'operator', 'share', undefined),
+    reason: fc.constantFrom('placement', 'load', 'drain', 'operator', 'share', 'blocked', undefined),
   },
   plain,
 )

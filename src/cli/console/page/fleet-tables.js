@@ -53,6 +53,7 @@ const reasons = {
   drain: 'its last owner drained or left',
   operator: 'moved by an operator',
   share: 'assigned to even out the shares',
+  blocked: 'blocked by the work of a lost term in its last owner',
 }
 const termColumns = ['Owner', 'Term', 'Since', 'Why']
 const maxTroubles = 5
