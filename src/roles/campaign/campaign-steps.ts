@@ -3,7 +3,7 @@
  *
  * Two loops choose among them: `campaign.ts` for `acquire`, and `one-pass-campaign.ts` for `tryAcquire`.
  */
-import { thrownMessage } from '../../base/errors.js'
+import { isCoordinationError, thrownMessage } from '../../base/errors.js'
 import { whenAborted } from '../../base/linked-signal.js'
 import { Notifier } from '../../base/notifier.js'
 import { waitAtMost, wallNow } from '../../base/runtime.js'
@@ -51,6 +51,8 @@ export class CampaignSteps {
   readonly #loop: CampaignLoop
   #stepBeganAt = 0
   #failures = 0
+  /** Whether a missing permission keeps this member from returning to the queue. */
+  #isLockedOut = false
 
   constructor(context: CampaignContext, loop: CampaignLoop) {
     const { services, log, role, policy, signal } = context
@@ -210,8 +212,29 @@ export class CampaignSteps {
 
   /** Waits for the challenge time or for news. If the rules ask for a new registration, it writes that instead. */
   waitInQueue(evaluation: Extract<Evaluation, { decision: 'hold' | 'wait' }>): Promise<unknown> {
-    if (evaluation.reregister) return this.registration.write().catch((error) => this.backOffOrThrow(error))
+    if (evaluation.reregister) return this.rejoin()
     return this.waitUntil(evaluation.decision === 'wait' ? evaluation.until : undefined)
+  }
+
+  get isLockedOut(): boolean {
+    return this.#isLockedOut
+  }
+
+  /**
+   * Registers again after a leader has removed this member. A missing permission does not end the campaign: the same
+   * fault has kept back its signs of life, and a standby that has left for good is missed only at the next fail-over.
+   */
+  async rejoin(): Promise<void> {
+    try {
+      await this.registration.write()
+    } catch (error) {
+      if (!isCoordinationError(error, 'UNAUTHORIZED')) return await this.backOffOrThrow(error)
+      this.#loop.checkRetry?.(error)
+      this.#isLockedOut = true
+      return await this.#backOff(error)
+    }
+    this.#isLockedOut = false
+    this.resetBackoff()
   }
 
   /** Waits for news or for the monotonic instant `until`, and for one lease at most. */
@@ -252,8 +275,11 @@ export class CampaignSteps {
    */
   async backOffOrThrow(error: unknown): Promise<void> {
     this.#loop.checkRetry?.(error)
+    await this.#backOff(failedOrThrow(error, this.#context.signal).cause)
+  }
+
+  async #backOff(cause: unknown): Promise<void> {
     const { services, signal, health } = this.#context
-    const { cause } = failedOrThrow(error, signal)
     health.failed(cause)
     this.report.emit('failed', thrownMessage(cause))
     this.outage.trackFailure()

@@ -52,6 +52,11 @@ export class Campaign {
       return 'again'
     }
     const evaluation = steps.evaluate()
+    // A challenge would fence the role's leader, and could not write a lease.
+    if (steps.isLockedOut && evaluation.decision !== 'superseded') {
+      await steps.rejoin()
+      return 'again'
+    }
     switch (evaluation.decision) {
       case 'superseded':
         throw supersededError(this.#context.role, this.#context.services.settings.memberId, evaluation.by)

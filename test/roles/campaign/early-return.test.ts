@@ -13,6 +13,9 @@ beforeEach(() => {
   client = newClient({ logger: silentLogger })
 })
 
+const rows = [{ stop: 'Main Street', unref: 1 }, null]
+const handle = { unref() {} }
+
 const refusal = {
   code: 'CONFIG',
   message: expect.stringMatching(/'poller' returned while.*\{ start, stop \}.*acquire\(\).*leadership\.resign\(\)/),
@@ -36,6 +39,21 @@ describe.each(['reject', 'retry'] as const)('with onError %s', (onError) => {
   })
 })
 
+test.each<[string, () => unknown]>([
+  ['a timer', () => setInterval(() => {}, 2 ** 30).unref()],
+  ['a server', () => createServer()],
+  ['a list of timers', () => [1, 2].map(() => setTimeout(() => {}, 0))],
+  ['a worker', () => ({ start() {}, stop() {} })],
+  ['a subscription', () => ({ unsubscribe() {} })],
+  ['a function that cleans up', () => () => {}],
+])('%s is no result, and is refused in each replica', async (_, start) => {
+  const ends = [client, newClient({ logger: silentLogger })].map((one) =>
+    one.lead('poller', async () => start(), { onError: 'retry' }).catch((error: unknown) => error),
+  )
+  expect(await clock.settle(Promise.all(ends))).toMatchObject([refusal, refusal])
+  expect(client.health().isHealthy).toBe(false)
+})
+
 test('one role of four rejects their Promise.all', async () => {
   const sound = ['a', 'b', 'c'].map((role) => client.lead(role, ({ signal }) => aborted(signal)))
   expect(await failure(Promise.all([...sound, client.lead('poller', () => pause(1_000))]))).toMatchObject(refusal)
@@ -50,6 +68,8 @@ test('a return is refused although Kafka does not confirm the resignation', asyn
 
 test.each<[string, (leadership: Leadership) => Promise<unknown>, unknown]>([
   ['a value', async () => false, false],
+  ['a list', async () => rows, rows],
+  ['a handle after it has resigned', (leadership) => leadership.resign().then(() => handle), handle],
   ['null', async () => null, null],
   ['after it has resigned', async (leadership) => void (await leadership.resign()), undefined],
   ['while it resigns', async (leadership) => void leadership.resign(), undefined],
