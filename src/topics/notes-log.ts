@@ -26,8 +26,10 @@ interface NotesDependencies {
 }
 
 export interface NotesListener {
-  changed(role: Role): void
-  topicChanged(error: CoordinationError): void
+  changed?(role: Role): void
+  topicChanged?(error: CoordinationError): void
+  /** Called for each tailed partition at each periodic check of the topic. */
+  replicasChecked?(partition: number): void
 }
 
 export type NotesTable = TableView<NotesView, Role>
@@ -51,12 +53,12 @@ export class NotesLog {
 
   /** The rows as far as they were read. */
   rowsOf(role: Role): RoleRows {
-    return this.#tables.get(partitionOf(role))?.view.get(role) ?? noRows
+    return this.#tables.get(partitionOf(role))?.view.roles.get(role) ?? noRows
   }
 
   /** The roles that have or had rows, as far as they were read. */
   roles(): readonly Role[] {
-    return [...this.#tables.values()].flatMap(({ view }) => [...view.keys()])
+    return [...this.#tables.values()].flatMap(({ view }) => [...view.roles.keys()])
   }
 
   listen(listener: NotesListener): () => void {
@@ -65,8 +67,13 @@ export class NotesLog {
   }
 
   /** Tails the role's partition. Makes the topic if it is missing and `createTopic` allows that. */
-  async open(role: Role, signal: AbortSignal): Promise<NotesTable> {
-    return this.#tableOf(await this.#topic.create(signal), partitionOf(role))
+  open(role: Role, signal: AbortSignal): Promise<NotesTable> {
+    return this.openPartition(partitionOf(role), signal)
+  }
+
+  /** As `open`, for any partition. */
+  async openPartition(partition: number, signal: AbortSignal): Promise<NotesTable> {
+    return this.#tableOf(await this.#topic.create(signal), partition)
   }
 
   /** Reads the partitions of the roles, or all, to their ends. False if there is no topic: observers make none. */
@@ -86,10 +93,13 @@ export class NotesLog {
     const table = new TableView({ tailer, partition, diagnostics: this.#diagnostics }, notesRules)
     table.listen({
       changed: (roles = []) => {
-        for (const role of roles) for (const listener of this.#listeners) listener.changed(role)
+        for (const role of roles) for (const listener of this.#listeners) listener.changed?.(role)
       },
       ended: (error) => {
-        for (const listener of this.#listeners) listener.topicChanged(error)
+        for (const listener of this.#listeners) listener.topicChanged?.(error)
+      },
+      replicasChecked: () => {
+        for (const listener of this.#listeners) listener.replicasChecked?.(partition)
       },
     })
     this.#tables.set(partition, table)

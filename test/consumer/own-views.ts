@@ -99,7 +99,7 @@ export const ownViews: Readonly<Record<string, OwnView>> = {
         const table = new TableView({ tailer, partition, diagnostics }, notesRules)
         return async (name, deadline) => {
           await table.readToEnd(deadline)
-          const rows = table.view.get(roleIn(partition, name))
+          const rows = table.view.roles.get(roleIn(partition, name))
           return numberOf(rows?.note?.text) ?? rows?.runs[0]?.number
         }
       },

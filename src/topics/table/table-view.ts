@@ -20,6 +20,8 @@ import type { TakenRecord } from './rows.js'
 export interface TableRules<View, Key> {
   empty(): View
   take(view: View, record: SettledRecord): TakenRecord<Key>
+  /** Called with each record whose transaction was aborted. It can come before the records of earlier markers. */
+  aborted?(view: View, record: SettledRecord): void
   /** Called when every transaction below `offset` has been committed or aborted. */
   settled?(view: View, offset: bigint): void
   /** Called when a view read from the start replaces `earlier`. Returns the keys that may differ; default: all. */
@@ -75,6 +77,7 @@ export class TableView<View, Key> {
       },
       records: (records, settledBelow) => this.#take(records, settledBelow),
       aborted: (records) => {
+        for (const record of records) rules.aborted?.(this.#growing, record)
         for (const listener of [...this.#listeners]) listener.aborted?.(records)
       },
       replicasChecked: (areInSync) => {

@@ -1,6 +1,6 @@
 /**
- * The limits that the guarantees state for a stale replica of the notes topic. A broker dies while checkpoints are open,
- * misses their aborts, and returns as the leader.
+ * What leaders start from on a stale replica of the notes topic. A broker dies while checkpoints are open, misses their
+ * aborts, and returns as the leader.
  */
 import { expect, onTestFinished, test } from 'vitest'
 import { parseMemberId, parseRole } from '../../../src/format/names.js'
@@ -63,6 +63,7 @@ const histories: Readonly<Record<string, readonly [committed: Write, aborted: Wr
   'note-then-position': [note('committed'), note('aborted'), position],
   'note-then-note': [note('committed'), note('aborted'), note('later')],
   'note-then-nothing': [note('committed'), note('aborted')],
+  'first-note': [run('running'), note('aborted'), run('done')],
   'position-then-note': [position, position, note('later')],
   'twin-reader': [position, position, note('later')],
   'run-then-note': [run('running'), run('done'), note('later')],
@@ -78,6 +79,7 @@ async function startsOf(clients: LiveClients, reader: string) {
     'note-then-position': await noteOf('note-then-position'),
     'note-then-note': await noteOf('note-then-note'),
     'note-then-nothing': await noteOf('note-then-nothing'),
+    'first-note': await noteOf('first-note'),
     'position-then-note': await firstMessage(clients, client, reader),
     'run-then-note': (await client.runs('run-then-note'))[0]?.outcome,
     'late-heir': await noteOf('late-heir'),
@@ -101,7 +103,7 @@ function neighbourOf(role: string): string {
 }
 
 describeWithOwnKafka('a stale replica of the notes', { nodes: 3, transactionVersion: 2, overrides }, (kafka) => {
-  test('revives an aborted row if its role has since committed only other rows', async () => {
+  test('revives no aborted row, but the note of a forgotten role', async () => {
     const cluster = kafka()
     const { bootstrap } = cluster
     const [good, away] = [pick(cluster.nodes, 0), pick(cluster.nodes, 2)]
@@ -166,8 +168,7 @@ describeWithOwnKafka('a stale replica of the notes', { nodes: 3, transactionVers
     await untilGone((other) => hasAbort(other) || rowsOf(other, 'forgotten').length > 0)
     await restoreRetention(cluster, [notes])
 
-    // This heir deletes a row as it would delete a canary. The next pass of the cleaner removes that row, and the empty
-    // marker of the abort, but keeps the tombstone.
+    // This heir cannot see the aborted note any more. The next pass of the cleaner removes the empty marker of the abort.
     {
       await using heir = await operator.acquire('late-heir')
       await run()(heir)
@@ -178,6 +179,7 @@ describeWithOwnKafka('a stale replica of the notes', { nodes: 3, transactionVers
       'note-then-position': 'committed',
       'note-then-note': 'later',
       'note-then-nothing': 'committed',
+      'first-note': undefined,
       'position-then-note': 'b',
       'run-then-note': 'interrupted',
       'late-heir': 'committed',
@@ -187,13 +189,7 @@ describeWithOwnKafka('a stale replica of the notes', { nodes: 3, transactionVers
     await returnAsLeader(cluster, away, [notes])
     expect(await startsOf(clients, 'position-then-note')).toEqual({
       ...sound,
-      'note-then-position': 'aborted',
-      'position-then-note': 'c',
-      'run-then-note': 'done',
-      'late-heir': 'aborted',
       forgotten: 'deleted',
     })
-    // The stale replica has the late tombstone, so a canary would not have given it away.
-    expect(await operator.runs('late-heir')).toEqual([])
   })
 })
