@@ -23,18 +23,25 @@ export function notesLogOf({ cluster, brokerClocks }: World): NotesLog {
   copy.gather()
   const notes: NoteRow[] = []
   const runs: NotesLog['runs'][number][] = []
-  const kept = new Set<number | 'note'>()
+  const kept = new Map<number | 'note', { readonly value: Uint8Array; readonly epoch: number; isHidden: boolean }>()
   for (const { batch, marker } of decided(copy.of(topic, partition))) {
-    if (marker?.control !== 'commit') continue
     for (const record of batch.records) {
       const key = decodeNotesKey(record.key ?? new Uint8Array())
       if (key === undefined || key.kind === 'due') continue
       const place = key.kind === 'run' ? key.slot : 'note'
-      if (record.value === null) {
+      const last = kept.get(place)
+      if (marker?.control !== 'commit') {
+        if (last !== undefined) last.isHidden = true
+        continue
+      }
+      if (record.value === null || record.value.byteLength === 0) {
         kept.delete(place)
         continue
       }
-      kept.add(place)
+      kept.set(place, { value: record.value, epoch: batch.producerEpoch, isHidden: false })
+      // A leader may repeat a key's newest row after an aborted one, or once in a later term. That stores nothing new.
+      const mayRepeat = last !== undefined && (last.isHidden || last.epoch < batch.producerEpoch)
+      if (mayRepeat && Buffer.compare(last.value, record.value) === 0) continue
       if (key.kind === 'note') notes.push(decodeNoteRow(record.value))
       else runs.push({ ...decodeRunRow(record.value), decidedAt: Number(marker.maxTimestamp) })
     }
