@@ -50,7 +50,7 @@ describeWithKafka('a job each second on three replicas', { nodes: 1, transaction
         const rows = log.flatMap(({ key: bytes, value, outcome }) => {
           const key = bytes && decodeNotesKey(bytes)
           const isRun = outcome === 'committed' && key?.kind === 'run' && key.role === `${name}-${way}`
-          return isRun && value !== null ? [decodeRunRow(value)] : []
+          return isRun && value !== null && value.length > 0 ? [decodeRunRow(value)] : []
         })
         judge(way, rows, of(way))
       }
