@@ -6,38 +6,63 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import * as rule from '../../src/producer/checkpoint-rule.js'
 import { newWrite, type Write } from '../../src/producer/checkpoints.js'
+import { theNote } from '../../src/producer/debts.js'
 
 interface Told {
   readonly write: Write
   readonly calledAt: number
   readonly names: string[]
+  /** The write whose message it sends again. Otherwise it has a message of its own. */
+  readonly repeats: Told | undefined
+  /** Whether its message is a lone bad record, which is not owed. */
+  readonly isBad: boolean
   outcome?: 'committed' | 'failed' | 'skipped' | 'refused'
   reportedAt?: number
 }
 
-const names = fc.constantFrom<string[]>([], [], [rule.theNote], ['t 0 g'], ['t 1 g'])
+const names = fc.constantFrom<string[]>([], [], [theNote], ['t 0 g'], ['t 1 g'])
 const step = fc.record({
   kind: fc.constantFrom('send', 'send', 'transact', 'store', 'fail', 'fail', 'skip', 'report', 'report', 'commit'),
   names,
   choice: fc.nat(7),
+  message: fc.constantFrom('new', 'bad', 'again'),
 })
 type Step = typeof step extends fc.Arbitrary<infer One> ? One : never
+
+const printOf = ({ repeats, calledAt }: Told): number => (repeats === undefined ? calledAt : printOf(repeats))
+const isOwed = ({ outcome, isBad }: Told): boolean => outcome === 'failed' && !isBad
 
 function run(steps: readonly Step[]): { readonly all: Told[]; readonly ledger: rule.Ledger } {
   const ledger = rule.newLedger()
   const all: Told[] = []
   const store = (one: Told, stored: string[]): void => {
     one.names.push(...stored)
-    if (stored.length > 0) rule.store(ledger, one.write, stored)
+    if (stored.length > 0)
+      rule.store(
+        ledger,
+        one.write,
+        stored.map((name) => ({ name, value: BigInt(one.calledAt) })),
+      )
   }
-  for (const [time, { kind, names, choice }] of steps.entries()) {
+  const answer = (one: Told): void => rule.answer(ledger, one.write, [printOf(one)], 0)
+  for (const [time, { kind, names, choice, message }] of steps.entries()) {
     const open = all.filter(({ outcome }) => outcome === undefined)
     const [oldest] = open
     if (kind === 'send' || kind === 'transact') {
-      const one: Told = { write: newWrite(kind === 'transact'), calledAt: time, names: [] }
+      const owed = all.filter((one) => isOwed(one) && one.reportedAt && !all.some(({ repeats }) => repeats === one))
+      const repeats = message === 'again' ? owed[choice % owed.length] : undefined
+      const one: Told = {
+        write: newWrite(kind === 'transact'),
+        calledAt: time,
+        names: [],
+        repeats,
+        isBad: message === 'bad',
+      }
       all.push(one)
       rule.begin(ledger, one.write)
-      if (kind === 'send') store(one, names)
+      if (kind === 'transact') continue
+      store(one, names)
+      answer(one)
     } else if (kind === 'report') {
       const unreported = all.filter(({ outcome, reportedAt }) => outcome && outcome !== 'committed' && !reportedAt)
       const one = unreported[choice % unreported.length]
@@ -48,10 +73,13 @@ function run(steps: readonly Step[]): { readonly all: Told[]; readonly ledger: r
       const one = open[choice % open.length]
       if (one === undefined || rule.isRefused(ledger, one.write)) continue
       one.outcome = kind === 'skip' ? 'skipped' : 'failed'
-      rule.fail(ledger, one.write, new Error(), kind === 'skip')
+      if (one.write.isTransact) answer(one)
+      const failure = { error: new Error(), prints: () => [printOf(one)], batches: [], isOfRun: false }
+      rule.fail(ledger, one.write, kind === 'skip' ? 'skipped' : { ...failure, owes: one.isBad ? 'batch' : 'records' })
     } else if (oldest !== undefined) {
       if (oldest.write.isTransact) store(oldest, names)
       if (kind === 'store') continue
+      if (oldest.write.isTransact) answer(oldest)
       oldest.outcome = rule.isRefused(ledger, oldest.write) ? 'refused' : 'committed'
       if (oldest.outcome === 'committed') rule.settle(ledger, oldest.write)
     }
@@ -62,36 +90,51 @@ function run(steps: readonly Step[]): { readonly all: Told[]; readonly ledger: r
 /** Only offsets of other partitions leave a `send` with offsets to the next run. */
 function covers(checkpoint: Told, failed: Told): boolean {
   const isCoveredByAll = failed.write.isTransact || !failed.names[0]?.includes(' ')
-  return checkpoint.names.some((name) => isCoveredByAll || name === rule.theNote || failed.names.includes(name))
+  return checkpoint.names.some((name) => isCoveredByAll || name === theNote || failed.names.includes(name))
 }
 
-test('no checkpoint commits past a failure that was not reported before its call', () => {
-  let stops = 0
+test('no checkpoint commits past a failure, unless it was reported before, and the message is sent again', () => {
+  const seen = { unawaited: 0, unanswered: 0, answered: 0 }
   const property = fc.property(fc.array(step, { minLength: 10, maxLength: 30 }), (steps) => {
     const { all, ledger } = run(steps)
-    if (ledger.state.kind === 'stopped') stops += 1
+    if (ledger.state.kind === 'stopped') seen[ledger.state.why] += 1
+    const mayPass = (later: Told, failed: Told): boolean => {
+      if (later.calledAt < (failed.reportedAt ?? Number.POSITIVE_INFINITY)) return false
+      if (failed.isBad) return true
+      seen.answered += 1
+      const copies = all.filter((one) => printOf(one) === printOf(failed) && one.calledAt <= later.calledAt)
+      const last = copies.at(-1) ?? failed
+      return last.outcome === 'committed' || last.outcome === 'skipped' || (last !== failed && !covers(later, last))
+    }
     return all.every(
       (failed, index) =>
         failed.outcome !== 'failed' ||
         all
           .slice(index + 1)
-          .filter((later) => later.outcome === 'committed' && covers(later, failed))
-          .every(({ calledAt }) => calledAt > (failed.reportedAt ?? Number.POSITIVE_INFINITY)),
+          .every((later) => later.outcome !== 'committed' || !covers(later, failed) || mayPass(later, failed)),
     )
   })
-  fc.assert(property, { numRuns: 20_000 })
-  expect(stops).toBeGreaterThan(2_000)
+  fc.assert(property, { numRuns: 40_000 })
+  for (const count of Object.values(seen)) expect(count).toBeGreaterThan(100)
 })
 
-test('a caller that awaits each write is never stopped, and leaves nothing behind', () => {
-  const awaited = fc.tuple(fc.constantFrom('send', 'transact'), names, fc.constantFrom('commit', 'fail', 'skip'))
+test('a caller that awaits each write, and sends a failed one again, is never stopped and leaves nothing behind', () => {
+  const ends = fc.constantFrom('commit', 'fail', 'skip')
+  const awaited = fc.tuple(fc.constantFrom('send', 'transact'), names, fc.array(ends, { maxLength: 3 }))
   fc.assert(
     fc.property(fc.array(awaited), (calls) => {
-      const kinds = calls.flatMap(([call, names, end]) =>
-        ([call, 'store', end, 'report'] as const).map((kind) => ({ kind, names, choice: 0 })),
+      const steps = calls.flatMap(([call, names, ends]) =>
+        [...ends, 'commit' as const].flatMap((end) =>
+          ([call, 'store', end, 'report'] as const).map((kind) => ({
+            kind,
+            names,
+            choice: 0,
+            message: 'again' as const,
+          })),
+        ),
       )
-      const { state, failures, transacts } = run(kinds).ledger
-      expect([state.kind, failures.size, transacts.size]).toEqual(['open', 0, 0])
+      const { state, failures, transacts, debts } = run(steps).ledger
+      expect([state.kind, failures.size, transacts.size, debts.open]).toEqual(['open', 0, 0, []])
     }),
   )
 })
