@@ -220,7 +220,7 @@ test.each(seeds)('seed %i is stopped only if it logs a failure, and loses only w
     : client.lead('pump', work, { onError: 'retry', signal: stop.signal })
   await clock.advanceUntil(() => isDone, 600_000)
   stop.abort()
-  await clock.settle(leading)
+  await clock.settle<unknown>(leading)
   await clock.advance(50)
 
   const log = [...values('even'), ...values('dead')].map(Number)
