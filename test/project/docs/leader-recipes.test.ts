@@ -193,9 +193,8 @@ describe('a preferred zone', () => {
       clearTimeout,
       process: { env: { ZONE } },
     }
-    run(recipeOf('fail-over.md', '## Prefer a zone'), client, given).catch((error) =>
-      expect(error).toMatchObject({ code: 'CLOSED' }),
-    )
+    // A rejection fails the run of the tests. In a program, it would print a warning at each shutdown.
+    void run(recipeOf('fail-over.md', '## Prefer a zone'), client, given)
     return { crash: () => link.cut(), stop: () => clock.settle(client.close()) }
   }
 
