@@ -19,7 +19,10 @@ const offsetsAt = (...offsets: (number | undefined)[]): SendOptions => {
   return { offsets: { consumerGroupId: 'g', topics: [{ topic: 'two', partitions }] } }
 }
 const ignore = (): void => undefined
-const unanswered = { code: 'TERM_ENDED', message: expect.stringMatching(/was not sent again.*lastNote.*skipIf/) }
+const unanswered = {
+  code: 'TERM_ENDED',
+  message: expect.stringMatching(/would skip it.*(lastNote|own offsets first).*skipIf/),
+}
 
 let client: ReturnType<typeof newClient>
 let leadership: Leadership
@@ -128,6 +131,10 @@ const stopping: Record<string, () => Promise<unknown>> = {
       leadership.transact((transaction) => transaction.send(orders('a')).catch(() => Promise.reject(new Error()))),
     ),
   'a transact times out before it sends': () => leadership.transact(() => pause(500), { timeoutMs: 100 }).catch(ignore),
+  'its dead letter is too large, also in a retry': steps(
+    failing(orders('a'), { note: '1' }),
+    ...[1, 2].map(() => caught(to('audit', large), { note: '1' })),
+  ),
   'only a later failure is answered by its note': steps(
     failing(orders('a')),
     failing(orders('b'), { note: '1' }),
@@ -183,7 +190,8 @@ test("a job's next run owes nothing of earlier runs, but the code beside it stil
       () => run(sending([], { note: '1' })),
     )(),
   )
-  await clock.settle(steps(failing(orders('b')), later)())
+  await clock.settle(later())
+  await clock.settle(Promise.all([run(later), pause(500).then(failing(orders('b')))]).then(later))
   expect(await failure(run(sending([], { note: '2' })))).toMatchObject(unanswered)
 })
 

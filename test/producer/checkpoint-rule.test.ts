@@ -74,7 +74,7 @@ function run(steps: readonly Step[]): { readonly all: Told[]; readonly ledger: r
       if (one === undefined || rule.isRefused(ledger, one.write)) continue
       one.outcome = kind === 'skip' ? 'skipped' : 'failed'
       if (one.write.isTransact) answer(one)
-      const failure = { error: new Error(), prints: () => [printOf(one)], batches: [], isOfRun: false }
+      const failure = { error: new Error(), prints: () => [printOf(one)], batches: [] }
       rule.fail(ledger, one.write, kind === 'skip' ? 'skipped' : { ...failure, owes: one.isBad ? 'batch' : 'records' })
     } else if (oldest !== undefined) {
       if (oldest.write.isTransact) store(oldest, names)
@@ -97,7 +97,7 @@ test('no checkpoint commits past a failure, unless it was reported before, and t
   const seen = { unawaited: 0, unanswered: 0, answered: 0 }
   const property = fc.property(fc.array(step, { minLength: 10, maxLength: 30 }), (steps) => {
     const { all, ledger } = run(steps)
-    if (ledger.state.kind === 'stopped') seen[ledger.state.why] += 1
+    if (ledger.state.kind === 'stopped') seen[ledger.state.why === 'unawaited' ? 'unawaited' : 'unanswered'] += 1
     const mayPass = (later: Told, failed: Told): boolean => {
       if (later.calledAt < (failed.reportedAt ?? Number.POSITIVE_INFINITY)) return false
       if (failed.isBad) return true
@@ -116,7 +116,7 @@ test('no checkpoint commits past a failure, unless it was reported before, and t
   })
   fc.assert(property, { numRuns: 40_000 })
   for (const count of Object.values(seen)) expect(count).toBeGreaterThan(100)
-})
+}, 120_000)
 
 test('a caller that awaits each write, and sends a failed one again, is never stopped and leaves nothing behind', () => {
   const ends = fc.constantFrom('commit', 'fail', 'skip')

@@ -23,7 +23,7 @@ function openLedger() {
 
 const error = new Error('The backlog is full')
 const owing = (print: number, owes: 'records' | 'nothing' = 'records') =>
-  ({ error, owes, prints: () => [print], batches: [], isOfRun: false }) as const
+  ({ error, owes, prints: () => [print], batches: [] }) as const
 const aNote = [{ name: theNote, value: '1' }]
 
 test('to settle failed writes costs about as much as to fail them', () => {
