@@ -70,6 +70,10 @@ export class MemberLife {
   readonly #calls = new Map<object, string>()
   /** The terms that have stored an offset without awaiting the one before. */
   readonly #overlapping = new WeakSet<Leadership>()
+  /** The terms with a failed write that had no `skipIf`. No leader here answers a failure. */
+  readonly #owing = new WeakSet<Leadership>()
+  /** The terms that have called an offset after such a write. */
+  readonly #passing = new WeakSet<Leadership>()
   readonly #confirmedIds = new Set<bigint>()
   #attempts = 0
   #isDeposing = false
@@ -302,8 +306,8 @@ export class MemberLife {
     const reason: unknown = leadership.signal.aborted ? leadership.signal.reason : undefined
     tenure.until = clock.wallNow()
     tenure.endedBy = reason === undefined ? 'return' : codeOf(reason)
-    if (namesSkipIf(reason) && !this.#overlapping.has(leadership)) {
-      history.violations.push(`a failed write ended term ${term} of ${process.name}, which had awaited each offset`)
+    if (namesSkipIf(reason) && !this.#overlapping.has(leadership) && !this.#passing.has(leadership)) {
+      history.violations.push(`a failed write ended term ${term} of ${process.name}, whose offsets had passed none`)
     }
     if (reason !== undefined) {
       counts.note(`state: ended ${tenure.endedBy}${reasonOf(reason)}`)
@@ -407,6 +411,7 @@ export class MemberLife {
         ),
       BigInt(offset),
       behind,
+      behind === undefined,
     )
   }
 
@@ -417,6 +422,7 @@ export class MemberLife {
     write: (value: string) => Promise<unknown>,
     offset?: bigint,
     behind: readonly Attempt[] = [],
+    skips = false,
   ): Promise<Attempt> {
     const { history, process, clock, counts } = this.#options
     this.#attempts += 1
@@ -435,12 +441,16 @@ export class MemberLife {
     history.attempts.push(attempt)
     // A graceful stop aborts the signal too, but the term lasts until the function has ended.
     const wasOver = leadership.signal.aborted && leadership.signal.reason !== this.signal.reason
+    const passes = offset !== undefined && this.#owing.has(leadership)
+    if (passes) this.#passing.add(leadership)
     try {
       await this.call(`write of ${attempt.id}`, write(attempt.id))
       attempt.outcome = 'acked'
+      if (passes) history.violations.push(`the offset of ${attempt.id} was acknowledged after an unanswered failure`)
       if (wasOver) history.violations.push(`${attempt.id} was acknowledged under a term that had ended before`)
     } catch (error) {
       attempt.error = codeOf(error)
+      if (!skips && isCoordinationError(error)) this.#owing.add(leadership)
       attempt.outcome = isCoordinationError(error, 'COMMIT_UNKNOWN') ? 'unknown' : 'refused'
       counts.note(`write: ${attempt.error}`)
     }
