@@ -18,7 +18,7 @@ export class Worker {
   readonly settled: Promise<void>
   readonly #term: ShardTerm
   readonly #moving = new AbortController()
-  /** The current streak of consecutive failures. The times are monotonic ms. */
+  /** The current streak of failures, which a commit ends. The times are monotonic ms. */
   #failures: { readonly count: number; readonly since: number; retriedAt?: number } | undefined
   /** Calls of `work` that ended on an uncommitted batch since the last commit, however long each of them ran. */
   #failuresWithoutCommit = 0
@@ -32,6 +32,7 @@ export class Worker {
     }
     const progressed = (): void => {
       this.#failuresWithoutCommit = 0
+      this.#failures = undefined
     }
     const stopped = (error: Error): void => {
       this.#lostWrite = { error, at: term.reading.services.runtime.monotonicNow() }

@@ -6,7 +6,7 @@ import { keyPartition } from '../../../src/format/partition.js'
 import type { GuardedOffsets } from '../../../src/index.js'
 import { copy, lead } from '../../fleet/shards/leaders.js'
 import { ask, copied, createTopics, group, numbers, offsetOf, write } from '../../support/input-topic.js'
-import { clock, cluster, newClient, until, useCluster, withOrders } from '../../support/memory.js'
+import { clock, cluster, newClient, pause, until, useCluster, withOrders } from '../../support/memory.js'
 
 useCluster(withOrders)
 
@@ -139,4 +139,19 @@ test('health names a shard that never gets through its batch, and smaller batche
   await until(() => offsetOf(0) === 5_000n, 60_000)
   expect(copied()).toEqual(numbers(5_000))
   expect(JSON.stringify(fleet.health())).not.toContain('has failed')
+})
+
+test('a shard that often fails, but commits in between, is healthy', async () => {
+  createTopics(1)
+  write(0, numbers(400))
+  let calls = 0
+  const a = lead('a', 1, async (shard) => {
+    for await (const { offsets } of shard.read('in', { ...group, from: 'earliest', maxMessages: 1 })) {
+      await pause(200)
+      if (++calls % 10 === 0) throw new Error('The API is down')
+      await shard.send([], { offsets })
+    }
+  })
+  await until(() => (offsetOf(0) ?? 0n) >= 300n, 600_000)
+  expect(a.fleet.health().isHealthy).toBe(true)
 })
