@@ -81,7 +81,9 @@ const role: Part = (client) => {
       input(tag)
       await pause(replicatedMs)
       if (current === undefined) throw new Error('this process has never led')
-      const [table] = await Promise.all([current.table('in'), current.send(output(tag), { note: tag })])
+      // The caller of `ask` gets the error, so a later note may pass this write.
+      const options = { note: tag, skipIf: () => true }
+      const [table] = await Promise.all([current.table('in'), current.send(output(tag), options)])
       expect(table.has(tag)).toBe(true)
       expect(await current.lastNote()).toMatchObject({ text: tag })
     },
