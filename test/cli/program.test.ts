@@ -129,6 +129,10 @@ test.each([
     ['vectors', 'verify', '--partial', '-'],
     ['verifyVectors', '-', { partial: true }],
   ],
+  [
+    ['vectors', 'verify', '--strict', '-'],
+    ['verifyVectors', '-', { strict: true }],
+  ],
 ])('%j calls its verb', async (words, call) => {
   expect(await typed(words)).toEqual({ code: 42, call })
 })

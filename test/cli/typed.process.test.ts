@@ -120,7 +120,7 @@ describe('what was typed', () => {
       1,
       'keys/given-registration: not printed\nmandate: "sh" did not exit within 200 ms',
     ],
-    ['a port with its own inputs', ['--', 'cat', projectPath('golden-vectors/v0/vectors.tsv')], 0, '672 right'],
+    ['a stored copy', ['--', 'cat', projectPath('golden-vectors/v0/vectors.tsv')], 1, '672 vectors: 0 right'],
     [
       'a part',
       ['--', 'head', '-n', '3'],
@@ -138,6 +138,13 @@ describe('what was typed', () => {
     ['a missing port', ['./no-such-port'], 127, '"./no-such-port" cannot be started'],
     ["a part of the fleet's vectors", ['--fleet', '--', 'sed', '$d'], 1, 'fleet-malformed/'],
     ['the flags of a port', ['--', 'sh', '-c', python, '--fleet', '--version'], 0, '672 vectors: 672 right'],
+    ['a differing extra', ['--', 'sh', '-c', `${python} | sed /^headers.term-zero/s/$/0/`], 0, '1 optional differ'],
+    [
+      '--strict',
+      ['--strict', '--', 'sh', '-c', `${python} | sed /^headers.term-zero/s/$/0/`],
+      1,
+      '671 right, 1 differ',
+    ],
     ['--notes', ['--notes'], 2, 'does not support --notes'],
   ])('vectors check judges %s', async (_what, words, exitCode, text) => {
     const { code, stdout, stderr } = await mandate(['vectors', 'check', ...words])

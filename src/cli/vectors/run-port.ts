@@ -60,7 +60,7 @@ export function runPort(
       chunks.length = 0
       cut(`printed more than ${maxOutputBytes} bytes and was killed. Print each vector only once`)
     })
-    // A broken pipe is no failure: a port may have its own copy of the inputs.
+    // A broken pipe is no failure: the output of a port that stops reading is still compared.
     child.stdin.on('error', () => undefined).end(input)
   })
 }

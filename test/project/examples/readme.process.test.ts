@@ -219,6 +219,21 @@ test('checks the vectors, of this library and of a port', async () => {
   expect(await runIn(user, 'env', [`PATH=${user}`, process.execPath, ...check])).toMatchObject({ code: 0, stderr: '' })
 })
 
+test("runs the adapter of the vectors' README, and verifies its sample lines", async () => {
+  const section = sectionOf('golden-vectors/README.md', '## Write an adapter')
+  writeFileSync(join(user, 'adapter.py'), blockOf(section, 'python'))
+  const typed = blockOf(section, 'sh')
+  const checked = await runIn(user, 'sh', ['-ec', typed])
+  expect([checked.code, String(checked.stdout).split('\n').at(-2)]).toEqual([0, typed.trimEnd().split('# ')[1]])
+  writeFileSync(join(user, 'lines.tsv'), blockOf(section, 'tsv'))
+  const verify = ['vectors', 'verify', '--partial', 'lines.tsv']
+  expect(await runIn(user, command, verify)).toMatchObject({ code: 0, stdout: expect.stringContaining(': 4 right') })
+  expect(await runIn(user, command, [...verify, '--strict'])).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining(': 2 right, 2 differ'),
+  })
+})
+
 test('checks the vectors as git writes them on Windows', async () => {
   const copy = join(user, 'node_modules', 'crlf')
   cpSync(installed, copy, { recursive: true })

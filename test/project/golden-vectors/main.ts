@@ -7,7 +7,8 @@
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { decodeText } from '../../../src/cli/text-file.js'
-import { compareVectors, folderOf, summaryOf, type VectorsReport } from '../../../src/cli/vectors/compare.js'
+import { compareVectors, folderOf, type VectorsReport } from '../../../src/cli/vectors/compare.js'
+import { reportLines, summaryOf } from '../../../src/cli/vectors/report.js'
 import { projectPath } from '../../support/project-root.js'
 import { fleetVerifier, type Verifier, verifiers } from './verifiers.js'
 
@@ -43,9 +44,10 @@ function runVerifiers(): number {
 
 function runVerifier(verifier: Verifier, vectors: Buffer): boolean {
   const { stdout, stderr, status } = verifier.prepare().run(vectors)
-  const report = compareVectors(vectors.toString('utf8'), stdout.toString())
-  if (report.kind === 'compared' && report.findings.length === 0 && report.headersLeftOut === 0 && status === 0) {
-    console.log(`${verifier.language}: ${report.vectors} vectors, ok`)
+  const report = compareVectors(vectors.toString('utf8'), stdout.toString(), { strict: true })
+  const isWhole = report.kind === 'compared' && report.outcomes.every(({ result }) => result === 'right')
+  if (isWhole && report.findings.length === 0 && status === 0) {
+    console.log(`${verifier.language}: ${report.outcomes.length} vectors, ok`)
     return true
   }
   console.log(`${verifier.language}: differs (exit code ${status})`)
@@ -70,8 +72,7 @@ function verifyFile(file: string): number {
     console.error(`${file === '-' ? 'standard input' : file}: ${report.reason}`)
     return 2
   }
-  for (const { text } of report.findings) console.log(text)
-  console.log(summaryOf(report))
+  console.log(reportLines(report).join('\n'))
   return report.findings.length === 0 ? 0 : 1
 }
 

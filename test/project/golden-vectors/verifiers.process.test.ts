@@ -329,6 +329,9 @@ describe('npm run vectors', () => {
     const { code, printed } = vectors(['verify', join(folder, 'wrong.tsv')])
     expect(printed).toEqual([
       'leases/given: byte 18 (lease.producer_epoch): 01 instead of 00',
+      'format: 389 of 390 right, 1 differ',
+      'rules: 230 of 230 right',
+      'extras: 52 of 52 right',
       `${total} vectors: ${total - 1} right, 1 differ`,
     ])
     expect(code).toBe(1)
@@ -351,11 +354,12 @@ describe('npm run vectors', () => {
   })
 })
 
-test.for([...verifiers, fleetVerifier])('mandate vectors check passes $language', (verifier, { skip }) => {
+test.for([...verifiers, fleetVerifier])('mandate vectors check --strict passes $language', (verifier, { skip }) => {
   skip(verifier.missing !== undefined)
   const words = [
     'vectors',
     'check',
+    '--strict',
     ...(verifier === fleetVerifier ? ['--fleet'] : []),
     '--',
     ...verifier.prepare().command,
