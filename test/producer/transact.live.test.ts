@@ -214,7 +214,9 @@ describeWithKafka('a guarded transaction', { nodes: 1, transactionVersion: 2 }, 
         step,
         { do: 'send', caught: true, record: oneRecord(topic, 'after') },
       ]
-      expect(await leader.failureOf({ do: 'transact', role, steps }), JSON.stringify(step)).toMatchObject({ code })
+      // Without skipIf, the offsets of a later case would pass the failed transactions before it.
+      const command = { do: 'transact', role, steps, mayBeLost: true } as const
+      expect(await leader.failureOf(command), JSON.stringify(step)).toMatchObject({ code })
     }
     expect(await committedRecords(bootstrap, topic)).toEqual([])
     await leader.call({ do: 'send', role, record: oneRecord(topic, 'next') })

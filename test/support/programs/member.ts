@@ -57,6 +57,8 @@ export type Command =
       readonly role: string
       readonly steps: readonly Step[]
       readonly timeoutMs?: number
+      /** The result of its `skipIf`. */
+      readonly mayBeLost?: boolean
     }
   | { readonly do: 'go'; readonly name: string }
   /** `send` or `sendOffsets` of the last `transact`'s transaction, after its end. */
@@ -269,8 +271,8 @@ async function obey(command: Command): Promise<unknown> {
       return await leadershipOf(command.role).send(command.record)
     case 'transact': {
       const leadership = leadershipOf(command.role)
-      const { steps, timeoutMs } = command
-      const options = timeoutMs === undefined ? {} : { timeoutMs }
+      const { steps, timeoutMs, mayBeLost = false } = command
+      const options = { timeoutMs, skipIf: () => mayBeLost }
       return await leadership.transact((transaction) => runSteps(leadership, transaction, steps), options)
     }
     case 'go':
