@@ -206,7 +206,7 @@ test('checks the vectors, of this library and of a port', async () => {
     `#!/bin/sh\npython3 -B '${installed}/golden-vectors/verify/mandate_vectors.py' verify`,
     { mode: 0o755 },
   )
-  const commands = blockOf(sectionOf('README.md', '## Share a role with Go, Java or Rust'), 'sh')
+  const commands = blockOf(sectionOf('README.md', '## Share a role with Java'), 'sh')
   expect(await runIn(user, 'sh', ['-ec', commands])).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(

@@ -11,7 +11,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
- * A member as other ports of the format make one: Kafka's own Java producer under the role's transactional id, told what to do in JSON lines.
+ * Our own program, and not the real Java port: Kafka's Java producer under the role's transactional id, told what to do in JSON lines.
  *
  * Arguments: bootstrap servers, role, member id. On a cluster of transaction.version 2 its epoch rises with each transaction, and its
  * leases go on naming the token of its epoch bump. It contends by no rules of its own: the test decides.

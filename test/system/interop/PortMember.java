@@ -27,6 +27,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
  * A member that contends by the rules which the ports of the format share, on Kafka's own Java consumer and producer.
+ * It is our own program, and not the real Java port. README.md says how they differ.
  *
  * One argument, a JSON object: bootstrap, topic, partition, role, memberId, leaseMs, renewMs, staggerMs, commands and writeEveryMs;
  * events on standard output and commands on standard input are JSON lines (group-member.ts says which). It bumps the epoch once

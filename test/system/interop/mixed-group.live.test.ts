@@ -1,6 +1,7 @@
 /**
  * A mixed group of all implementations through many take-overs, crashes and resignations, while every leader writes and an observer of
  * ours describes: then the raw log must show that the role's terms did not mix, and that nobody was told anything else.
+ * The "ports" are our own members in Go and Java, and not the real ones (see README.md).
  *
  * Some take-overs come unasked: ports challenge after a resignation whatever their rank, so two may bump the epoch, and the first one's term
  * ends at once. That is theirs to have; whose writes count must be as clear as ever, so the checker forgives nothing for it.

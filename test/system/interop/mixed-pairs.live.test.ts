@@ -1,6 +1,6 @@
 /**
- * Ours and one member of another port on one role, each a process: they wait for each other, take over from each other, fence each
- * other and read each other's records alike.
+ * This library and one of our own members in Go or Java on one role, each a process: they wait for each other, take over from each other,
+ * fence each other and read each other's records alike. No real port runs here (see README.md).
  *
  * Members lead by their own rules and write guarded records all the while; what happened is judged by the raw log.
  */

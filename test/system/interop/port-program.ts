@@ -1,6 +1,6 @@
 /**
- * The members of other ports, as commands to run: `PortMember.java` on kafka-clients, compiled with the broker's
- * launcher, and `go/` on franz-go, built into `build/` once per test file.
+ * Our own members in other languages, as commands to run: `PortMember.java` on kafka-clients, compiled with the broker's
+ * launcher, and `go/` on franz-go, built into `build/` once per test file. They are not the real ports; README.md says how they differ.
  *
  * A port is added here and nowhere else: every suite of this folder runs on all of `ports`.
  */

@@ -1,6 +1,7 @@
 // A member of the election in Go, on franz-go, that follows the rules which the other ports of the format share: it registers only where
 // the roster lacks it and never deregisters, challenges by its wall clock at the deadline plus its rank times the stagger,
 // bumps the epoch once for a term, names that producer id and epoch in every lease, and resigns by a tombstone alone.
+// It is our own program, and not the real Go port, whose standby never takes over. ../README.md says how they differ.
 //
 // Its one argument is a JSON object (settings.go). It takes commands and tells what happens in JSON lines (speech.go). Errors of the
 // network are written to standard error and what failed is tried again; anything else ends it with exit code 1.
