@@ -27,7 +27,7 @@ const sortings: readonly Sorting[] = [
     demand: {
       set: 'extras',
       topic: 'record headers',
-      effect: 'The port can share a role if it does not write these headers.',
+      effect: 'A shared role is not affected if the port does not write these headers.',
     },
   },
   {
@@ -43,7 +43,7 @@ const sortings: readonly Sorting[] = [
     demand: {
       set: 'extras',
       topic: 'values of length zero',
-      effect: 'The port can share a role if every writer deletes with a null value, as this library does.',
+      effect: 'A shared role is not affected if every writer deletes with a null value, as this library does.',
     },
   },
   { matches: (row) => isIn(row, 'folds') || isIn(row, 'decisions'), demand: { set: 'rules' } },
