@@ -5,6 +5,7 @@ import { sleep } from '../../../src/base/runtime.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import { keyPartition } from '../../../src/format/partition.js'
 import { defaultTopic } from '../../../src/options/settings.js'
+import type { ArrivedRequest } from '../../../src/testing/memory/fault-rules.js'
 import { interposed } from '../../support/interposed.js'
 import { clock, cluster, failure, pause, until, values, withOrders } from '../../support/memory.js'
 import { startProcess, useProcesses } from '../../support/memory-processes.js'
@@ -35,6 +36,31 @@ describe('turn.attempt', () => {
     expect(await notesAfter(10_000)).toEqual(['x:before 1', 'x:bad 6', 'x:after 1'])
     expect(seen).toEqual([1, 2, 3, 4, 5, 6])
     expect(await attemptKeys()).toEqual([])
+  })
+
+  test('is kept by a new owner that has read the message, but may not yet read its record of attempts', async () => {
+    const seen: number[] = []
+    let deniedUntil = 0
+    const when = ({ request }: ArrivedRequest): boolean =>
+      request.api === 'Fetch' && request.topics[0]?.topic === stateTopic && clock.monotonicNow() < deniedUntil
+    cluster.rule({ when, times: Number.POSITIVE_INFINITY }, { do: 'answer', errorCode: 29 })
+    const receive: Receive = async (_state, _body, turn) => {
+      if (seen.push(turn.attempt) > 1) return
+      await pause(1_000)
+      deniedUntil = clock.monotonicNow() + 20_000
+      throw new Error('no')
+    }
+    const [link, options] = [cluster.link(), { receive, partitions: 1, retry: { pausesMs: [10_000] } }]
+    const [a, leader] = [await receiving('a', { ...options, client: { leaseMs, kafka: link } }), await sender()]
+    // A member of a new version reads the partition ahead, so it knows of the message before it takes over.
+    const b = await receiving('b', { ...options, client: { leaseMs }, fleet: { version: 'next' } })
+    await clock.settle(leader.send(a.fleet.message('x', 1)))
+    await until(() => deniedUntil > 0)
+    await clock.advance(100)
+    link.cut()
+    await until(() => seen.length === 2, 60_000)
+    expect(b.warnings).toContainEqual(expect.stringContaining("to 'x' has failed 4 times: Read on topic"))
+    expect(seen).toEqual([1, 2])
   })
 
   test('does not rise while Kafka is away', async () => {

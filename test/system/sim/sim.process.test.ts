@@ -44,6 +44,10 @@ describe('the simulation', () => {
     expect((await runFleetSeed(1139, 'messages')).violations).toEqual([])
   })
 
+  test('keeps a message given up though its next owner may not read the state topic', async () => {
+    expect((await runFleetSeed(4100059, 'retries')).violations).toEqual([])
+  })
+
   test('accepts a message that is async only in the run after a denied commit', async () => {
     expect((await runFleetSeed(1129, 'retries')).violations).toEqual([])
   })
