@@ -1,6 +1,7 @@
 /**
  * A port of our own, written from golden-vectors/README.md without the library's code, and wrong copies of it.
- * It names no details of a refusal, and its rule takes no token. It has no headers, refuses a value of length zero, and
+ * It names no details of a refusal, and its rule takes no token. It gives an instant only for `wait`, hides the offset
+ * of the lease, and ranks the holder as 0. It has no headers, refuses a value of length zero and the token `-1:-1`, and
  * parses the text of a token loosely.
  */
 import { murmur2 } from '../format/murmur2.js'
@@ -131,6 +132,7 @@ function tokenAnswer([check, a = '', b = '', c = '']: Row, flaw?: Flaw): Row {
   const halves = (hex: string): Row => Buffer.from(hex, 'hex').toString().split(':')
   if (check === 'text') return [...halves(c), Buffer.from(`${a}:${b}`).toString('hex')]
   if (check === 'refused') return [/^\d+:\d+$/.test(halves(a).join(':')) ? 'accepted' : a]
+  if ([...halves(a), ...halves(b)].some((half) => BigInt(half) < 0)) return [a, b, 'refused']
   const compare = (at: number): number => Math.sign(Number(BigInt(halves(a)[at] ?? '') - BigInt(halves(b)[at] ?? '')))
   return [a, b, String(flaw === 'an epoch compared alone' ? compare(1) : compare(0) || compare(1))]
 }
@@ -142,14 +144,14 @@ function fold(role: string, records: readonly Row[], flaw?: Flaw): Row {
     const [kind, ofRole, member = ''] = decodeKey(key, flaw)
     if (ofRole !== role) continue
     if (kind === '1') {
-      held = value === '-' ? ['-'] : [...decode(lease, value, flaw), offset]
+      held = value === '-' ? ['-'] : [...decode(lease, value, flaw), '-']
       continue
     }
     if (value === '-' || flaw !== 'a roster in the order of first registration') roster.delete(member)
     if (value !== '-') roster.set(member, [member, offset, decode(registration, value, flaw)[1] ?? ''])
   }
   const waiting = [...roster.keys()].filter((member) => member !== held[0] || flaw === 'a rank for the holder')
-  const ranked = [...roster].map(([member, row]) => [...row, member === held[0] ? '-' : waiting.indexOf(member)].join())
+  const ranked = [...roster].map(([member, row]) => [...row, member === held[0] ? 0 : waiting.indexOf(member)].join())
   return [held.join(), ranked.join(';')]
 }
 
@@ -160,10 +162,10 @@ function decide([, self, , held = '', listed = '', time = '', stagger = '']: Row
   const [holder, , , , deadline] = held.split(',')
   const anchor = BigInt(deadline ?? (flaw === 'an anchor at the present time' ? time : (own[2] ?? '')))
   const isLive = flaw === 'a lease that is live at its deadline' ? now <= anchor : now < anchor
-  if (holder === self && isLive) return ['hold', String(anchor)]
+  if (holder === self && isLive) return ['hold', '-']
   const rank = holder === self ? 0 : roster.filter(([member]) => member !== holder).indexOf(own)
   const slot = anchor + BigInt(rank) * BigInt(stagger)
-  return [now < slot ? 'wait' : 'challenge', String(slot)]
+  return now < slot ? ['wait', String(slot)] : ['challenge', '-']
 }
 
 function listOf(column: string): readonly Row[] {

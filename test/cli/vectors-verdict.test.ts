@@ -55,7 +55,7 @@ describe('a sound port', () => {
   test('fails with --strict, in each set', async () => {
     const { code, report } = await check(plainPort, { strict: true })
     expect(code).toBe(1)
-    expect(report).toContain('format: 282 of 390 right, 108 differ\nrules: 212 of 230 right, 18 differ\n')
+    expect(report).toContain('format: 278 of 390 right, 112 differ\nrules: 102 of 230 right, 128 differ\n')
     expect(report).toContain('tombstones/zero-length: tombstone: false instead of true')
     expect(report).not.toContain('optional: ')
   })
@@ -74,6 +74,7 @@ describe('a sound port', () => {
       /^malformed\/.*\trefused/,
       (row: Row) => [...row.slice(0, 3), 'key.end', '9', 'bad'],
     ],
+    ['hold until its deadline', ownLease, (row: Row) => row.with(9, row[4]?.split(',').at(-1) ?? '')],
     ['challenge under its own lease', ownLease, (row: Row) => [...row.slice(0, 8), 'challenge', row[6] ?? '']],
   ])('may %s', async (_what, matching, change) => {
     expect(await check(edited(matching, change))).toMatchObject({ code: 0 })
@@ -112,18 +113,30 @@ describe('a wrong port fails', () => {
     decision,
     instant(row) ?? '',
   ]
+  const inColumn = (at: number, found: RegExp, text: string) => (row: Row) =>
+    row.with(at, row[at]?.replace(found, text) ?? '')
   const deadline = (row: Row) => row[4]?.split(',').at(-1)
 
   test.each<[string, RegExp, (row: Row) => Row | undefined, string]>([
     ['refuses without decoding', /^malformed/, withRefusal('refused'), 'format: 282 of 390 right, 108 differ'],
     ['accepts one malformed input', /^malformed\/key-kind-2\t/, withRefusal('accepted'), 'format: 389 of 390'],
-    ['prints a word that is no refusal', /^malformed\/key-kind-2\t/, withRefusal('ok'), 'part: ok instead of key.kind'],
+    ['prints a word that is no refusal', /^malformed\/key-kind-2\t/, withRefusal('ok'), 'part: ok instead of refused'],
+    ['prints no part', /^malformed\/key-kind-2\t/, withRefusal('-'), 'key-kind-2: part: - instead of refused'],
     ['refuses other bytes', /^malformed\/key-kind-2\t/, (row) => row.with(2, '00'), 'format: 389 of 390'],
     ['leaves out a malformed input', /^malformed\/key-kind-2\t/, () => undefined, '389 of 390 right, 1 not printed'],
     ['leaves out the decisions on its own lease', ownLease, () => undefined, '212 of 230 right, 18 not printed'],
     ['waits under its own lease', ownLease, withDecision('wait', deadline), 'rules: 212 of 230 right, 18 differ'],
     ['holds until another time', ownLease, withDecision('hold', (row) => row[6]), 'rules: 212 of 230 right, 18 differ'],
     ['challenges at the deadline', ownLease, withDecision('challenge', deadline), 'rules: 212 of 230 right, 18 differ'],
+    ['waits without an instant', /^decisions.*\twait\t/, (row) => row.with(9, '-'), '184 of 230 right, 46 differ'],
+    ['challenges at a wrong instant', /\tvacant-first\t.*\tchallenge/, (row) => row.with(9, '7'), 'instant: 7 instead'],
+    ['names a wrong offset of the lease', /^folds/, inColumn(4, /,-$/, ',77'), 'lease.offset: 77 instead of'],
+    ['hides the deadline of the lease', /^folds/, inColumn(4, /\d+,-$/, '-,-'), 'lease.deadline: - instead of'],
+    ['hides the rank of a standby', /^folds/, inColumn(5, /,0$/, ',-'), 'rank: - instead of 0'],
+    ['ranks everybody as 0', /^folds/, inColumn(5, /,1$/, ',0'), 'rank: 0 instead of 1'],
+    ['ranks the holder as 1', /^folds/, inColumn(5, /,0;/, ',1;'), 'rank: 1 instead of -'],
+    ['refuses valid tokens', /^tokens\/\S+\torder/, (row) => row.with(4, 'refused'), 'compare: refused instead of'],
+    ['misplaces the token -1:-1', /order-above-no-epoch/, (row) => row.with(4, '-1'), 'compare: -1 instead of 1'],
     ['holds an expired lease', /\texpired-own-lease\t/, withDecision('hold', deadline), 'rules: 223 of 230'],
   ])('if it %s', async (_what, matching, change, words) => {
     expect(await check(edited(matching, change))).toEqual(failure(words))
@@ -158,6 +171,32 @@ describe('stored answers fail', () => {
       expect(await check(() => text, { partial: true })).toEqual(failure(stored))
     },
   )
+
+  test('in a short report that says nothing about a shared role', async () => {
+    const { report } = await check(() => published)
+    expect(report).toMatch(/^keys\/\S+ and 671 more: in a second run/)
+    expect(report.split(stored)).toHaveLength(2)
+    expect(report).not.toContain('role')
+  })
+
+  test.each<[string, Port]>([
+    [
+      'only the lines that it knows',
+      (input) => input.replace(/.+\n/g, (line) => (published.includes(line) ? line : '')),
+    ],
+    ['nothing for another input', (input) => (input === published ? own : '')],
+  ])('if the command prints %s', async (_what, port) => {
+    for (const partial of [false, true]) {
+      const outcome = await check(port, { partial })
+      expect(outcome).toEqual(failure('the port printed no line'))
+      expect(outcome.report).toMatch(/^672 vectors: 0 right/m)
+    }
+  })
+
+  test('if the second run lacks one vector', async () => {
+    const port: Port = (input) => (input === published ? own : plainPort(input).replace(/^leases\/given\t.*/m, ''))
+    expect(await check(port)).toEqual(failure('leases/given: in a second run with another input, the port printed no'))
+  })
 
   test('if the port looks up only the rules by their names', async () => {
     const port = edited(/^(?:folds|decisions)\//, (row) => rowIn(own, row))

@@ -55,19 +55,49 @@ const ownLeaseRules = ['own-live-lease', 'own-id-other-token']
 /** The column `part` of a refusal: the word `refused`, or a decoder and a field, such as `key.role`. */
 const refusingPart = /^(?:refused|[a-z-]+\.[a-z_]+)$/
 
+/** The hex of `-1:-1`. No record may hold this token, so a port's type for tokens may refuse it. */
+const noEpochText = '2d313a2d31'
+
 export function demandOf(published: Row): Demand {
   return sortings.find(({ matches }) => matches(published))?.demand ?? { set: 'format' }
 }
 
-/** The other right answer that `printed` sets out to give, if it does. The caller still compares every column. */
+/** The right answer that `printed` sets out to give. Undefined means the published one. The caller compares them. */
 export function otherAnswerOf(published: Row, printed: Row): Row | undefined {
-  if (isIn(published, 'malformed') || isIn(published, 'fleet-malformed')) {
-    const [part = '', offset = '', reason = ''] = printed.slice(3)
-    return refusingPart.test(part) ? [...published.slice(0, 3), part, offset, reason] : undefined
-  }
-  if (!isIn(published, 'decisions') || !ownLeaseRules.includes(published[1] ?? '')) return undefined
+  if (isIn(published, 'malformed') || isIn(published, 'fleet-malformed')) return otherRefusalOf(published, printed)
+  if (isIn(published, 'decisions')) return otherDecisionOf(published, printed)
+  if (isIn(published, 'folds')) return otherFoldOf(published, printed)
+  const ordersNoEpoch = isIn(published, 'tokens') && published[1] === 'order' && published.includes(noEpochText)
+  return ordersNoEpoch && printed[4] === 'refused' ? published.with(4, 'refused') : undefined
+}
+
+/** A `part` that is neither a refusal nor `accepted` is compared with `refused`, so that the report names that word. */
+function otherRefusalOf(published: Row, printed: Row): Row | undefined {
+  const [part = '', offset = '', reason = ''] = printed.slice(3)
+  if (part === 'accepted') return undefined
+  return [...published.slice(0, 3), refusingPart.test(part) ? part : 'refused', offset, reason]
+}
+
+/** Only a member that waits needs the instant. The instants of `wait` show every mistake in computing a slot. */
+function otherDecisionOf(published: Row, printed: Row): Row {
+  const holds = printed[8] === 'hold' && ownLeaseRules.includes(published[1] ?? '')
   const deadline = published[4]?.split(',').at(-1) ?? ''
-  return printed[8] === 'hold' ? [...published.slice(0, 8), 'hold', deadline] : undefined
+  const decided = holds ? [...published.slice(0, 8), 'hold', deadline] : published
+  return printed[9] === '-' && decided[8] !== 'wait' ? decided.with(9, '-') : decided
+}
+
+/** No rule reads the offset of the lease. The rule of slots counts the holder as rank 0. */
+function otherFoldOf(published: Row, printed: Row): Row {
+  const [lease = '', roster = ''] = published.slice(4)
+  const printedRoster = printed[5]?.split(';') ?? []
+  const members = roster
+    .split(';')
+    .map((member, at) => (printedRoster[at]?.endsWith(',0') ? member.replace(/,-$/, ',0') : member))
+  return [
+    ...published.slice(0, 4),
+    printed[4]?.endsWith(',-') ? lease.replace(/,\d+$/, ',-') : lease,
+    members.join(';'),
+  ]
 }
 
 function hasValueOfLengthZero(row: Row): boolean {

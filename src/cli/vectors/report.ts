@@ -10,7 +10,7 @@ export function reportLines(report: VectorsReport, { hasCrashed = false } = {}):
   const isIncomplete = faults.length < report.findings.length && !hasCrashed
   return [
     ...report.remarks.map(({ text }) => `optional: ${text}`),
-    ...faults,
+    ...new Set(faults),
     ...setLines(report),
     ...groupLines(report),
     ...(isIncomplete ? ['To check only the vectors that were printed, add --partial.'] : []),
@@ -20,12 +20,14 @@ export function reportLines(report: VectorsReport, { hasCrashed = false } = {}):
 }
 
 /** The counts of each set, and what the gaps in the extras mean for a shared role. Empty if every vector is right. */
-export function setLines({ outcomes }: VectorsReport): readonly string[] {
+export function setLines({ outcomes, failsSecondRun }: VectorsReport): readonly string[] {
   if (outcomes.every(({ result }) => result === 'right')) return []
   const counts = vectorSets.flatMap((set) => {
     const members = outcomes.filter(({ demand }) => demand.set === set)
     return members.length === 0 ? [] : [`${set}: ${countsOf(members)}`]
   })
+  // Answers that were not computed say nothing about a shared role.
+  if (failsSecondRun) return counts
   const effects = [...groupBy(outcomes, ({ demand }) => demand)].flatMap(([demand, members]) =>
     demand.set === 'extras' && members.some(({ result }) => result !== 'right')
       ? [`  ${demand.topic}: ${countsOf(members)}. ${demand.effect}`]

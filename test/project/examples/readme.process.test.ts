@@ -227,10 +227,10 @@ test("runs the adapter of the vectors' README, and verifies its sample lines", a
   expect([checked.code, String(checked.stdout).split('\n').at(-2)]).toEqual([0, typed.trimEnd().split('# ')[1]])
   writeFileSync(join(user, 'lines.tsv'), blockOf(section, 'tsv'))
   const verify = ['vectors', 'verify', '--partial', 'lines.tsv']
-  expect(await runIn(user, command, verify)).toMatchObject({ code: 0, stdout: expect.stringContaining(': 4 right') })
+  expect(await runIn(user, command, verify)).toMatchObject({ code: 0, stdout: expect.stringContaining(': 5 right') })
   expect(await runIn(user, command, [...verify, '--strict'])).toMatchObject({
     code: 1,
-    stdout: expect.stringContaining(': 2 right, 2 differ'),
+    stdout: expect.stringContaining(': 2 right, 3 differ'),
   })
 })
 
