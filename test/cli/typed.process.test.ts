@@ -112,7 +112,12 @@ describe('what was typed', () => {
     ],
     ['an echo', ['--', 'cat'], 1, '672 vectors: 0 right, 672 differ'],
     ["an echo of the fleet's vectors", ['--fleet', '--', 'cat'], 1, 'vectors: 0 right'],
-    ['a port that copies one kind', copying('leases'), 1, 'leases/given and 71 more: bytes: in a second run with a wrong value'],
+    [
+      'a port that copies one kind',
+      copying('leases'),
+      1,
+      'leases/given and 71 more: bytes: in a second run with a wrong value',
+    ],
     ['a port that refuses all input', copying('malformed'), 1, 'still printed this vector as malformed'],
     [
       'a port that hangs',
