@@ -19,6 +19,8 @@ export interface RunningCall {
 export class UserWork {
   /** The roles whose run holds up later runs. */
   readonly overdueRuns: Set<string> = new Set()
+  /** The roles that this client leads, and whose pause it has acknowledged. */
+  readonly pausedJobs: Set<string> = new Set()
   readonly #running = new Map<object, RunningCall>()
   /** Undefined until a shutdown calls `watch`. Before that, the names would pile up without limit. */
   #cutOff: Map<WorkKind, Set<string>> | undefined

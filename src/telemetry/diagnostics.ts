@@ -198,8 +198,8 @@ export interface DiagnosticMessages {
     /** For the outcome `skipped`, the last skipped due time, in ms since 1970. */
     readonly lastDueAt?: number | undefined
     /**
-     * Why the job missed the due time: `no-leader`, `overlap` or `late`. It is `retried` for a failed attempt that is
-     * to be followed by another.
+     * Why the job missed the due time: `no-leader`, `overlap`, `late` or `paused`. It is `retried` for a failed attempt
+     * that is to be followed by another.
      */
     readonly reason?: string | undefined
   }
@@ -270,12 +270,12 @@ const lossReports: {
     if (code !== 'CLOSED')
       warn({ role }, `This process has lost the role '${role}' (${code}): ${error.message}`, 'role')
   },
-  run({ role, outcome, dueAt, lastDueAt = dueAt, attempt }, warn) {
+  run({ role, outcome, dueAt, lastDueAt = dueAt, attempt, reason }, warn) {
     if (outcome === 'running' && attempt > 1) {
       const message = `The job '${role}' starts its run for ${dateOf(dueAt).toISOString()} again, as attempt ${attempt}. What earlier attempts wrote stays, so use run.dueAt to detect a repeated write`
       warn({ role }, message, 'repeated-run')
     }
-    if (outcome !== 'skipped') return
+    if (outcome !== 'skipped' || reason === 'paused') return
     const [first, last] = [dueAt, lastDueAt].map((at) => dateOf(at).toISOString())
     const times = first === last ? `time ${first}` : `times from ${first} to ${last}`
     const message = `The job '${role}' did not run for its due ${times}. Its option \`missed\` says whether one run makes up for missed times`

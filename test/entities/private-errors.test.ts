@@ -1,10 +1,10 @@
 /** The text of a user's error stays in the state topic, and the advice for a stuck message runs as printed. */
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
+import { publicFailureOf } from '../../src/base/public-failure.js'
 import { discardAdvice, releaseAdvice } from '../../src/base/waiting-advice.js'
 import { printableCommand } from '../../src/cli/output/printable.js'
 import type { MethodTurn } from '../../src/entities/types.js'
-import { publicFailureOf } from '../../src/fleet/messages/public-failure.js'
 import { clock, cluster, failure, newClient } from '../support/memory.js'
 import { Account, defineAccount, processOf, script, served, useAccounts } from './accounts.js'
 

@@ -15,6 +15,7 @@ import {
   readInt16,
   readSlice,
   utf8,
+  writeBytes,
   writeInt16,
   writeInt32,
   writeInt64,
@@ -54,6 +55,18 @@ export function textField(option: string, text: string | undefined): Uint8Array 
   const bytes = utf8(text)
   if (bytes.byteLength > maxTextBytes) throw refuse(`is ${bytes.byteLength} bytes long`)
   return bytes
+}
+
+/** A text with its length, for the body of a row or a list. Throws as `textField`. */
+export function stringField(option: string, text: string): Uint8Array {
+  const bytes = textField(option, text) ?? new Uint8Array(0)
+  return joinedFields([int16Field(bytes.byteLength), bytes])
+}
+
+export function joinedFields(parts: readonly Uint8Array[]): Uint8Array {
+  const writer = byteWriter(parts.reduce((size, part) => size + part.byteLength, 0))
+  for (const part of parts) writeBytes(writer, part)
+  return writer.bytes
 }
 
 /** The caller has checked that the value is a signed 16-bit integer. */

@@ -1,10 +1,10 @@
 /**
- * What the fleet topic may say about an error. Pure.
+ * What the fleet topic and the notes topic may say about an error. Pure.
  *
- * Every fleet and gateway reads that topic, so an error's text stays with the state. A program may put any text into a
- * name or a code too, so those pass only if they look like constants.
+ * All services read those topics, so an error's text is left out. A program may put any text into a name or a code
+ * too, so those pass only if they look like constants.
  */
-import { errorsIn, type Failure, fieldOf } from '../../base/thrown.js'
+import { errorsIn, type Failure, fieldOf } from './thrown.js'
 
 const maxLength = 48
 const constants = [
@@ -19,6 +19,14 @@ const constants = [
 export function publicFailureOf(thrown: unknown): Failure {
   const reason = [...errorsIn(thrown)].map((one) => constantIn(one, 'code')).find((code) => code !== undefined)
   return { error: constantIn(thrown, 'name') ?? 'Error', ...(reason !== undefined && { reason }) }
+}
+
+/** The name and the code of the error, and then those of its causes. */
+export function publicErrorsOf(thrown: unknown): readonly { readonly name: string; readonly code?: string }[] {
+  return [...errorsIn(thrown)].map((one) => {
+    const code = constantIn(one, 'code')
+    return { name: constantIn(one, 'name') ?? 'Error', ...(code !== undefined && { code }) }
+  })
 }
 
 function constantIn(error: unknown, field: 'name' | 'code'): string | undefined {
