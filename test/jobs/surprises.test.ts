@@ -1,8 +1,8 @@
 /** What a job's author is told when it would run at other times than meant: dialects, zones, and a clock that was ahead. */
+import fc from 'fast-check'
 import { beforeEach, describe, expect, test } from 'vitest'
 import type { ScheduleOptions } from '../../src/index.js'
 import { parseCron } from '../../src/jobs/cron.js'
-import { dialectHint } from '../../src/jobs/dialects.js'
 import { TimeZone } from '../../src/jobs/time-zone.js'
 import { warningsTo } from '../support/logger.js'
 import { clock } from '../support/memory.js'
@@ -75,6 +75,11 @@ test.each([
   ['0 0 12 ? * 2', '0 0 12 * * TUE'],
   ['0 0 9 ? * 1-5', '0 0 9 * * SUN-THU'],
   ['0 0 9 ? * 5-7', '0 0 9 * * FRI-SUN'],
+  ['0 0 12 ? * 6-2', '0 0 12 * * FRI,SAT,SUN,MON'],
+  ['0 0 12 ? * 6-2', '0 0 12 * * SAT,SUN,MON,TUE'],
+  ['0 12 ? * fri-tue/2 *', '0 12 * * FRI,SUN,TUE'],
+  ['0 12 ? * 1-1 *', "0 12 * * SUN'"],
+  ['TZ=UTC 0 12 * * ? *', '0 12 * * *'],
   ['0 0 9 ? * MON,6', '0 0 9 * * MON,FRI'],
   ['0 0 9 ? * 6L', '0 0 9 * * FRIL'],
   ['0 0 9 ? * 6#3', '0 0 9 * * FRI#3'],
@@ -90,17 +95,83 @@ test.each([
 })
 
 test.each([
-  [' cron( 0  8 ? * l * ) ', /AWS's form.*'0 8 \* \* SAT'$/],
+  [' cron( 0  8 ? * l * ) ', /AWS's form.*'0 8 \* \* SAT'\)$/],
   ['0 0 12 ? * 2', /'0 0 12 \* \* MON' if the line is from Quartz.*'0 0 12 \* \* TUE' if 1 is Monday/],
   ['0 0 8 ? * 1/2,7 2030', /Quartz's form.*'0 0 8 \* \* SUN\/2,SAT', which is due in every year and not only in 2030/],
-  ['0 8 ? * 4,5,12 *', /'0 8 \* \* WED,THU,12'/],
+  ['0 8 ? * 4,5,12 *', /AWS's form.*leave out the year.*: 12/],
+  ['0 8 31 2 ? *', /AWS's form.*a date that exists/],
+  ['TZ=EST 0 3 * * *', /but not this one.*'America\/New_York'/],
   [' TZ="Asia/Tokyo"  0 3 * * * ', /write '0 3 \* \* \*', and give 'Asia\/Tokyo' as/],
-])('%j is translated', (cron, hint) => {
-  expect(dialectHint(cron)).toMatch(hint)
+])('%j is translated', async (cron, hint) => {
+  await expect(parseCron(cron)).rejects.toThrow(hint)
 })
 
-test.each(['0 ? * * *', '0 0 8 * * ?', '0 0 0 8 ? * 2 *'])('%s is not taken for another dialect', (cron) => {
-  expect(dialectHint(cron)).toBeUndefined()
+/** Empty if the expression is accepted. */
+const refusalOf = (cron: string, zone?: string): Promise<string> =>
+  parseCron(cron, zone).then(
+    () => '',
+    (error: Error) => error.message,
+  )
+
+/** The quoted texts that follow the words with which a refusal advises. */
+const advisedIn = (refusal: string, words: string): string[] =>
+  [...refusal.matchAll(new RegExp(`(?:${words}) '([^']*)'`, 'g'))].map(([, text = '']) => text)
+
+test.each(['0 ? * * *', '0 0 8 * * ?', '0 0 0 8 ? * 2 *'])('%s is not taken for another dialect', async (cron) => {
+  expect(await refusalOf(cron)).not.toMatch(/AWS|Quartz/)
+})
+
+test('each line and zone that a refusal advises is accepted', async () => {
+  const number = (max: number) => fc.integer({ min: 0, max }).map(String)
+  const field = (value: fc.Arbitrary<string>, ...suffixes: string[]) => {
+    const range = fc.tuple(value, value).map((ends) => ends.join('-'))
+    const item = fc.tuple(fc.oneof(value, range), fc.constantFrom('', '', '', '/2', ...suffixes))
+    return fc.array(item, { minLength: 1, maxLength: 2 }).map((items) => items.map((one) => one.join('')).join())
+  }
+  const mostly = (usual: string, other: fc.Arbitrary<string>) =>
+    fc.oneof({ weight: 4, arbitrary: fc.constant(usual) }, other)
+  const weekday = field(fc.oneof(number(8), fc.constantFrom('SUN', 'mon', 'FRI', 'Saturday')), 'L', '#2', '#6', '/9')
+  const days = fc.oneof(
+    fc.tuple(fc.constant('?'), mostly('*', field(number(13))), weekday),
+    fc.tuple(fc.constantFrom('1', '31', 'L', '28-3'), fc.constantFrom('*', '2', 'NOV-FEB'), fc.constant('?')),
+  )
+  const zone = fc.constantFrom('Asia/Tokyo', 'UTC', 'EST', 'BST', 'JST', 'SystemV/EST5', 'Berlin', '')
+  const prefix = mostly(
+    '',
+    zone.map((name) => `CRON_TZ=${name} `),
+  )
+  const time = fc.tuple(fc.constantFrom('0', '0 0'), mostly('12', field(number(24))))
+  let advised = 0
+  const property = fc.asyncProperty(
+    prefix,
+    time,
+    days,
+    fc.constantFrom('', ' *', ' 2030'),
+    async (zoned, at, on, year) => {
+      const refusal = await refusalOf(`${zoned}${[...at, ...on].join(' ')}${year}`)
+      const lines = advisedIn(refusal, 'write|mean|Sunday, or')
+      advised += lines.length
+      for (const line of lines) expect(await refusalOf(line)).toBe('')
+      for (const name of advisedIn(refusal, 'give|name, such as')) expect(await refusalOf('@daily', name)).toBe('')
+    },
+  )
+  await fc.assert(property, { seed: 1, numRuns: 1_000 })
+  expect(advised).toBeGreaterThan(200)
+})
+
+test("the advice for each of Quartz's ranges of weekdays is due on the days of that range", async () => {
+  const sunday = Date.parse('2027-03-28T00:00Z')
+  for (let from = 1; from <= 7; from++)
+    for (let to = 1; to <= 7; to++) {
+      const [line = ''] = advisedIn(await refusalOf(`0 0 12 ? * ${from}-${to}`), 'write')
+      const nextDue = await parseCron(line)
+      const week = [1, 2, 3, 4, 5, 6, 7]
+      const due = week.filter((number) => nextDue(sunday + (number - 1) * day) < sunday + number * day)
+      const wanted = week.filter((number) =>
+        from <= to ? from <= number && number <= to : from <= number || number <= to,
+      )
+      expect([line, due]).toEqual([line, wanted])
+    }
 })
 
 test.each([
@@ -117,7 +188,8 @@ test.each([
 })
 
 test.each([
-  ['0 0 30 2 *', 'UTC', /a date that exists/],
+  ['0 0 31 2 *', 'UTC', /a date that exists.*client\.pause\(\) or mandate pause/],
+  ['0 0 0 31 4,6 ?', 'Europe/Berlin', /a date that exists.*pause/],
   ['61 * * * *', 'UTC', /five fields such as.*minute/],
   ['0 0 3 * * * 2030', 'UTC', /six with the seconds first/],
   [3, 'UTC', /five fields such as/],
