@@ -1,10 +1,10 @@
 /** An outage of Kafka does not cost a run, and one stalled topic does not repeat a run for ever. */
 import { describe, expect, test } from 'vitest'
 import { coordinationError } from '../../src/base/errors.js'
-import type { Leadership, ScheduleOptions } from '../../src/index.js'
+import type { Leadership, ScheduleOptions, TransactionScope } from '../../src/index.js'
 import { code } from '../../src/testing/memory/codes.js'
 import type { ArrivedRequest, Fault } from '../../src/testing/memory/fault-rules.js'
-import { clock, cluster, newClient, pause, record, until, values } from '../support/memory.js'
+import { clock, cluster, failure, newClient, pause, record, until, values } from '../support/memory.js'
 import { killProcess, startProcess } from '../support/memory-processes.js'
 import { advanceTo, attempts, type Job, replica, starts, useNight, warnings } from './nightly.js'
 
@@ -80,6 +80,86 @@ test.each<[ScheduleOptions, number[], string[]]>([
   await advanceTo(700)
   expect([starts, await attempts()]).toEqual([wanted, listed])
   expect(warnings.at(-1)).toContain('It is not retried')
+})
+
+describe('a transact that times out', () => {
+  const inTransact =
+    (work: (transaction: TransactionScope) => Promise<unknown>, timeoutMs?: number): Job =>
+    async (leadership) =>
+      void (await leadership.transact(work, { timeoutMs }))
+  const slow = inTransact(() => pause(2_000), 1_000)
+  const sendThenWork = (ms: number) => (transaction: TransactionScope) =>
+    transaction.send(record('bill')).then(() => pause(ms))
+
+  test.each<[string, Job]>([
+    ['at timeoutMs', slow],
+    ['at the end of the lease', inTransact(() => pause(60_000))],
+    ['after a send', inTransact(sendThenWork(2_000), 1_000)],
+    ['as a cause', (...given) => slow(...given).catch((cause) => Promise.reject(new Error('billing', { cause })))],
+    [
+      'before a checkpoint',
+      async (leadership, run) => {
+        await slow(leadership, run).catch(() => undefined)
+        await leadership.note('billed').catch(() => undefined)
+      },
+    ],
+    [
+      'in a read loop that catches it',
+      async (leadership, run) => {
+        await leadership.send([record('one'), record('two')])
+        for await (const _ of leadership.read('orders', { groupId: 'g', from: 'earliest', maxMessages: 1 }))
+          await slow(leadership, run).catch(() => undefined)
+      },
+    ],
+  ])('by its own work, %s, fails the run', async (_, job) => {
+    replica('a', job)
+    await advanceTo(400)
+    expect([starts, await attempts()]).toEqual([[0], ['failed 1']])
+  })
+
+  test('by its own work fails a run of runOncePer, with an error that may still be retried', async () => {
+    const client = newClient()
+    const leadership = await clock.settle(client.acquire('billing'))
+    const error = await failure(client.runOncePer(leadership, 60_000, slow))
+    expect(error).toMatchObject({ code: 'TRANSACTION_ABORTED' })
+    expect(error).not.toHaveProperty('retriable')
+    expect(await attempts()).toEqual(['failed 1'])
+  })
+
+  test.each<[string, number, Job]>([
+    [
+      'a send is pending',
+      12,
+      inTransact((transaction) => pause(7_000).then(() => sendThenWork(0)(transaction)), 10_000),
+    ],
+    ['a send has taken most of the time', 6, inTransact(sendThenWork(5_000), 10_000)],
+    [
+      'a send has failed',
+      12,
+      inTransact((transaction) => sendThenWork(0)(transaction).catch(() => pause(60_000)), 10_000),
+    ],
+  ])('interrupts the run if %s', async (_, stallSeconds, job) => {
+    const stall = stallOrders(notEnoughReplicas)
+    replica('a', job)
+    await advanceTo(stallSeconds)
+    stall.remove()
+    await advanceTo(100)
+    expect([await attempts(), values()]).toEqual([['interrupted 1', 'done 2'], ['bill']])
+  })
+
+  test('interrupts the run if failed renewals have cut its time', async () => {
+    replica('a', (...given) => pause(17_000).then(() => inTransact(() => pause(8_000))(...given)))
+    await advanceTo(1)
+    const rule = cluster.rule(
+      { api: 'AddPartitionsToTxn', times: Number.POSITIVE_INFINITY },
+      { do: 'answer', errorCode: code.operationNotAttempted },
+    )
+    await advanceTo(20)
+    rule.remove()
+    await advanceTo(100)
+    expect(warnings).toContainEqual(expect.stringMatching(/was interrupted.* timed out after/))
+    expect(await attempts()).toEqual(['interrupted 1', 'done 2'])
+  })
 })
 
 describe.each([1, 2])('on %i replicas', (count) => {
