@@ -1,6 +1,7 @@
 /** A run that may have stopped at its signal is interrupted, and a run that cannot have is done. */
 import { describe, expect, test } from 'vitest'
-import type { CoordinationClient, Leadership, ScheduleOptions } from '../../src/index.js'
+import type { CoordinationClient, Leadership, OncePerOptions, ScheduleOptions } from '../../src/index.js'
+import { warningsTo } from '../support/logger.js'
 import { clock, failure, newClient, pause, record } from '../support/memory.js'
 import { advanceTo, attempts, replica, useNight, warnings } from './nightly.js'
 
@@ -131,23 +132,52 @@ describe('a job that leaves leadership.signal alone', () => {
 describe('runOncePer', () => {
   const day = 86_400_000
 
-  test.each([
-    ['looks at its signal', stopsEarly, ['interrupted 1', 'done 2']],
-    ['never asks for its signal', (_, bill) => billUntil(bill), ['done 1']],
-  ] satisfies [string, Billing, string[]][])(
-    'in a lead that is stopped, with a job that %s',
-    async (_, job, wanted) => {
-      const { billed, bill } = ledger()
-      const [client, stop] = [newClient(), new AbortController()]
-      const once = (leadership: Leadership) => client.runOncePer(leadership, day, () => job(leadership, bill))
-      const leading = client.lead('billing', once, { signal: stop.signal, progressTimeoutMs: 60_000 })
-      await clock.advance(4_000)
+  type Means = { leadership: Leadership; stop: AbortController; bill: Parameters<Billing>[1] }
+  type End = (stop: AbortController, client: CoordinationClient) => unknown
+  const abort: End = (stop) => stop.abort()
+  const ignores = ({ bill }: Means) => billUntil(bill)
+  const [repeated, done] = [['interrupted 1', 'done 2'], ['done 1']]
+
+  test.each<[string, (means: Means) => Promise<void>, End, OncePerOptions, string[], number]>([
+    ['looks at leadership.signal', ({ leadership, bill }) => stopsEarly(leadership, bill), abort, {}, repeated, 0],
+    [
+      'looks at the signal of lead',
+      ({ stop, bill }) => billUntil(bill, () => stop.signal.aborted),
+      abort,
+      {},
+      repeated,
+      1,
+    ],
+    ['ignores the signal of lead', ignores, abort, {}, repeated, 1],
+    ["ignores it, with interrupted: 'skip'", ignores, abort, { interrupted: 'skip' }, ['interrupted 1'], 0],
+    ['aborts it itself', ({ stop, bill }) => billUntil(bill).then(() => stop.abort()), () => {}, {}, done, 0],
+    ['ignores that the client closes', ignores, (_, client) => client.close(), {}, done, 0],
+  ])('in a lead that is stopped, with a job that %s', async (_, job, end, options, wanted, warned) => {
+    const { billed, bill } = ledger()
+    const start = () => {
+      const [client, stop] = [newClient({ logger: warningsTo(warnings) }), new AbortController()]
+      const once = (leadership: Leadership) =>
+        client.runOncePer(leadership, day, () => job({ leadership, stop, bill }), options)
+      return { client, stop, leading: client.lead('billing', once, { signal: stop.signal, progressTimeoutMs: 60_000 }) }
+    }
+    const { client, stop, leading } = start()
+    await clock.advance(4_000)
+    await clock.settle(Promise.all([end(stop, client), leading]))
+    await clock.settle(start().leading)
+    expect([new Set(billed).size, await attempts()]).toEqual([100, wanted])
+    expect(warnings.filter((text) => text.includes('after the signal of lead()'))).toHaveLength(warned)
+  })
+
+  test('begins no run once the signal of lead has aborted', async () => {
+    const { billed, bill } = ledger()
+    const [client, stop] = [newClient(), new AbortController()]
+    const once = (leadership: Leadership) => {
       stop.abort()
-      await clock.settle(leading)
-      await clock.settle(client.lead('billing', once))
-      expect([new Set(billed).size, await attempts()]).toEqual([100, wanted])
-    },
-  )
+      return client.runOncePer(leadership, day, () => billUntil(bill))
+    }
+    await clock.settle(client.lead('billing', once, { signal: stop.signal }))
+    expect([billed, await attempts()]).toEqual([[], []])
+  })
 
   test('rejects with the reason of its own signal, and lists the run as interrupted at once', async () => {
     const { billed, bill } = ledger()
