@@ -4,30 +4,85 @@ import struct
 import sys
 from pathlib import Path
 
-KINDS = ["note", "due", "run"]
+KINDS = ["note", "due", "run", "orders", "ack"]
 OUTCOMES = ["running", "done", "failed", "interrupted", "skipped"]
-REASONS = ["no-leader", "overlap", "late"]
+REASONS = ["no-leader", "overlap", "late", "paused"]
+
+i16, i32, i64 = (struct.Struct(form).pack for form in (">h", ">i", ">q"))
 
 
-def sized(data, size=">h"):
-    return struct.pack(size, len(data)) + data
+def string(text, length=i16):
+    return length(len(text.encode())) + text.encode()
+
+
+def flag(_):
+    return b""
+
+
+def tagged(*places):
+    """Each place is (fields, name, encoder), and its index is its tag. A field that is absent has no entry."""
+    given = [(tag, write(fields[name])) for tag, (fields, name, write) in enumerate(places) if name in fields]
+    return i16(len(given)) + b"".join(i16(tag) + i16(len(data)) + data for tag, data in given)
+
+
+def failure(why):
+    errors = [string(error["name"]) + string(error.get("code", "")) for error in why["errors"]]
+    tags = tagged(
+        (why, "exitCode", i32),
+        (why, "signal", str.encode),
+        (why, "text", str.encode),
+        (why, "interruptions", i32),
+    )
+    return i16(len(errors)) + b"".join(errors) + tags
+
+
+def note(row):
+    return string(row["text"], i32) + tagged()
+
+
+def due(row):
+    return i64(row["dueAt"]) + tagged((row, "retryAt", i64))
+
+
+def run(row):
+    body = i64(row["dueAt"]) + i64(row["number"]) + i32(row["attempt"]) + i16(OUTCOMES.index(row["outcome"]))
+    return body + tagged(
+        (row, "beganAt", i64),
+        (row, "endedAt", i64),
+        (row, "lastDueAt", i64),
+        (row, "reason", lambda reason: i16(REASONS.index(reason))),
+        (row, "retryAt", i64),
+        (row, "failures", i64),
+        (row, "stalls", i64),
+        (row, "triggerId", str.encode),
+        (row, "uncounted", i64),
+        (row, "countsAsCrash", flag),
+        (row, "firstNumber", i64),
+        (row, "failure", failure),
+    )
+
+
+def orders(row):
+    return tagged(
+        (row, "pause", lambda pause: string(pause["id"]) + i64(pause["pausedAt"])),
+        (row.get("pause", {}), "resumedAt", i64),
+        (row, "request", lambda request: string(request["id"]) + i64(request["orderedAt"])),
+        (row.get("request", {}), "dueAt", i64),
+        (row.get("request", {}), "onlyIfFailed", flag),
+    )
+
+
+def ack(row):
+    served = [string(one["id"]) + i64(one["dueAt"]) + i32(one["attempt"]) for one in row["served"]]
+    return i16(len(served)) + b"".join(served) + tagged((row, "pauseId", str.encode))
 
 
 def encode(thing, fields):
     if thing == "key":
-        slot = struct.pack(">h", fields["slot"]) if fields["kind"] == "run" else b""
-        return struct.pack(">hh", 0, KINDS.index(fields["kind"])) + sized(fields["role"].encode()) + slot
-    row = struct.pack(">h", 0) + sized(fields["memberId"].encode()) + struct.pack(">q", int(fields["term"]))
-    row += sized(fields["text"].encode(), ">i") if thing == "note" else struct.pack(">q", fields["dueAt"])
-    if thing == "run":
-        row += struct.pack(">qih", fields["number"], fields["attempt"], OUTCOMES.index(fields["outcome"]))
-    times = enumerate(["beganAt", "endedAt", "lastDueAt"])
-    tagged = [struct.pack(">hhq", tag, 8, fields[name]) for tag, name in times if name in fields]
-    if "reason" in fields:
-        tagged.append(struct.pack(">hhh", 3, 2, REASONS.index(fields["reason"])))
-    repeats = enumerate(["retryAt", "failures", "stalls"], 4 if thing == "run" else 0)
-    tagged += [struct.pack(">hhq", tag, 8, fields[name]) for tag, name in repeats if name in fields]
-    return row + struct.pack(">h", len(tagged)) + b"".join(tagged)
+        slot = i16(fields["slot"]) if fields["kind"] == "run" else b""
+        return i16(0) + i16(KINDS.index(fields["kind"])) + string(fields["role"]) + slot
+    rest = [note, due, run, orders, ack][KINDS.index(thing)](fields)
+    return i16(0) + string(fields["memberId"]) + i64(int(fields["term"])) + rest
 
 
 if __name__ == "__main__":

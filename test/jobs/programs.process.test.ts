@@ -84,7 +84,7 @@ describeUnless(
   () => {
     test('agrees with the vectors', () => {
       const verifier = projectPath('golden-vectors', 'verify', 'notes_vectors.py')
-      expect(execFileSync('python3', [verifier], { encoding: 'utf8' })).toBe('14 of 14 agree\n')
+      expect(execFileSync('python3', [verifier], { encoding: 'utf8' })).toBe('36 of 36 agree\n')
     })
   },
 )

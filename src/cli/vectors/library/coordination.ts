@@ -12,6 +12,7 @@ import { type CoordinationKey, decodeKey, encodeKey } from '../../../format/key.
 import { decodeLease, encodeLease } from '../../../format/lease.js'
 import { parseMemberId, parseRole } from '../../../format/names.js'
 import { decodeNotesKey, encodeNotesKey } from '../../../format/notes/key.js'
+import { decodeAckRow, decodeOrdersRow, encodeAckRow, encodeOrdersRow } from '../../../format/notes/orders.js'
 import {
   decodeDueRow,
   decodeNoteRow,
@@ -113,8 +114,22 @@ function tokenOrNone(text: string): FencingToken {
   return text === '-1:-1' ? FencingToken.NO_EPOCH : FencingToken.parse(text)
 }
 
-const noteEncoders = { key: encodeNotesKey, note: encodeNoteRow, due: encodeDueRow, run: encodeRunRow }
-const noteDecoders = { key: decodeNotesKey, note: decodeNoteRow, due: decodeDueRow, run: decodeRunRow }
+const noteEncoders = {
+  key: encodeNotesKey,
+  note: encodeNoteRow,
+  due: encodeDueRow,
+  run: encodeRunRow,
+  orders: encodeOrdersRow,
+  ack: encodeAckRow,
+}
+const noteDecoders = {
+  key: decodeNotesKey,
+  note: decodeNoteRow,
+  due: decodeDueRow,
+  run: decodeRunRow,
+  orders: decodeOrdersRow,
+  ack: decodeAckRow,
+}
 
 type NoteVector = Fields<'hex' | 'part'> & { thing: keyof typeof noteDecoders; fields: { term?: string } }
 
