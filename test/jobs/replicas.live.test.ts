@@ -116,7 +116,7 @@ function judge(way: 'skip' | 'run', rows: readonly RunRow[], executions: readonl
   expect(executions.filter(({ at, dueAt }) => at < dueAt - 5_000)).toEqual([])
 
   const runs = [...new Map(rows.map((row) => [row.number, row])).values()]
-  const leftOut = { 'no-leader': 0, overlap: 0, late: 0, longest: 0 }
+  const leftOut = { 'no-leader': 0, overlap: 0, late: 0, paused: 0, longest: 0 }
   for (const [index, run] of runs.entries()) {
     const before = runs[index - 1]
     if (before === undefined) continue
