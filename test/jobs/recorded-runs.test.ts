@@ -140,7 +140,11 @@ test('after three attempts, a deploy with maxAttempts of 2 begins no fourth', as
   await start('d', job, { maxAttempts: 2 })
   expect(job).toHaveBeenCalledTimes(3)
   expect((await runs()).slice(0, 2)).toMatchObject([{ outcome: 'due' }, { ...third, outcome: 'failed' }])
-  expect(warnings).toEqual([warning(/due at 2027-01-01T10:00:00.*attempt 3 .*maxAttempts is 2.*by hand/)])
+  expect(warnings).toEqual([
+    warning(
+      /due at 2027-01-01T10:00:00.*attempt 3 .*maxAttempts is 2.*`mandate trigger job --due 2027-01-01T10:00:00.000Z`/,
+    ),
+  ])
 })
 
 test.each([
@@ -153,7 +157,9 @@ test.each([
     setTime(ten + day - hour)
     await start('b', nothing, { cron: '0 8 * * *', maxAttempts })
     expect(await outcomes()).toEqual(wanted)
-    expect(warnings).toContainEqual(warning(/'0 8 \* \* \*'.*for 2027-01-02T10:00.*is 2027-01-03T08:00.*by hand/))
+    expect(warnings).toContainEqual(
+      warning(/'0 8 \* \* \*'.*for 2027-01-02T10:00.*is 2027-01-03T08:00.*`mandate trigger job`/),
+    )
   },
 )
 

@@ -104,7 +104,7 @@ test('the retry is listed as due while a leader waits for it, and the next night
   const first = replica('a', failsTwice, retry)
   await advanceTo(12)
   const runs = await clock.settle(newClient().runs('billing'))
-  expect(runs[0]).toStrictEqual({ dueAt, attempt: 3, outcome: 'due' })
+  expect(runs[0]).toStrictEqual({ dueAt, attempt: 3, outcome: 'due', retryAt: dueAt + 30_000 })
   expect(runsBlock(runs)).toMatch(/due, attempt 3\n.*failed, attempt 2\n.*failed$/)
   await clock.settle(first.client.close())
   expect(await attempts()).toEqual(failed(2))

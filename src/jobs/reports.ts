@@ -1,0 +1,69 @@
+/** What the leader of a schedule logs about a run that did not succeed, and the way out. */
+import { dateOf } from '../base/runtime.js'
+import { shellWord } from '../base/shell-word.js'
+import { thrownText } from '../base/thrown.js'
+import type { RunRow } from '../format/notes/rows.js'
+import type { Term } from '../roles/term/term.js'
+import type { Attempt } from './attempt.js'
+import type { Schedule } from './next-step.js'
+import type { ScheduleChange } from './plan.js'
+import { countedAttempts, defaultLimit, restOfPause } from './repeats.js'
+
+const interruptionAdvice = 'Check whether the job crashes the process or blocks the event loop, as execSync does'
+
+const iso = (at: number): string => dateOf(at).toISOString()
+
+export function nameOf(role: string, { dueAt }: RunRow): string {
+  return `The run of '${role}' that was due at ${iso(dueAt)}`
+}
+
+/** The command for a run by hand. A name that begins with a dash would pass for a flag. */
+function triggerCommand(role: string, dueAt?: number): string {
+  const [name, due] = [shellWord(role), dueAt === undefined ? '' : ` --due ${iso(dueAt)}`]
+  return role.startsWith('-') ? `mandate trigger${due} -- ${name}` : `mandate trigger ${name}${due}`
+}
+
+const rerunAdvice = (role: string, { dueAt }: RunRow): string =>
+  `Then repeat the run with \`${triggerCommand(role, dueAt)}\``
+
+export function failureReport(term: Term, { ending, error }: Attempt, end: RunRow, schedule: Schedule): string {
+  const how = end.outcome === 'failed' ? 'failed' : 'was interrupted'
+  return `${nameOf(term.role, end)} ${how}: ${thrownText(error)}. ${sequelOf(term, ending, end, schedule)}`
+}
+
+function sequelOf(term: Term, ending: Attempt['ending'], end: RunRow, schedule: Schedule): string {
+  if (end.retryAt !== undefined) return `Attempt ${end.attempt + 1} follows in ${restOfPause(end, 0) / 1_000} s`
+  // After a block the lease can be over, although no timer has aborted the signal yet.
+  const isOver = term.leaseRestMs <= 0 || term.ended !== undefined
+  if (isOver && schedule.interrupted === 'run' && countedAttempts(end) !== schedule.maxAttempts)
+    return `${term.leaseRestMs <= 0 ? 'Its lease had expired' : 'Its term had ended'}, so another leader may run it again`
+  const advice = schedule.retries
+    ? '. Retries end at the next due time, and at maxAttempts, or else after 5 failures'
+    : ". To retry such runs, set onError: 'retry'"
+  const option = ending === 'failed' ? advice : ''
+  return `It is not retried${end.attempt > 1 ? ` after attempt ${end.attempt}` : ''}; the schedule continues. Fix the cause. ${rerunAdvice(term.role, end)}${option}`
+}
+
+/** `run` is the row from before it was given up. */
+export function givenUpReport(role: string, run: RunRow, { maxAttempts }: Schedule): string {
+  return `${nameOf(role, run)} has failed: ${whyOver(run, maxAttempts)}. ${rerunAdvice(role, run)}`
+}
+
+function whyOver({ outcome, attempt, stalls = 0 }: RunRow, maxAttempts: number | undefined): string {
+  if (outcome !== 'interrupted')
+    return `the next due time or the options of this leader leave no room for attempt ${attempt + 1}. The schedule continues. Fix the cause`
+  if (maxAttempts !== undefined)
+    return `attempt ${attempt} was interrupted, and maxAttempts is ${maxAttempts}. The schedule continues. ${interruptionAdvice}`
+  if (stalls >= defaultLimit)
+    return `errors of Kafka have interrupted ${stalls} attempts. The schedule continues. Check the topics that the job uses`
+  return `its leader has crashed in ${defaultLimit} attempts. The schedule continues. Check whether the job ends the process or exhausts its memory`
+}
+
+export function repeatReport(role: string, again: RunRow): string {
+  return `${nameOf(role, again)} begins attempt ${again.attempt}, because its leader crashed or lost the role. An outage of Kafka can cause that, and so can the job. ${interruptionAdvice}. Raise leaseMs for a job that must block, or limit the attempts with maxAttempts`
+}
+
+/** The dropped due time may lie ahead, so the advice is an extra run. */
+export function changeReport(role: string, cron: string, { awaited }: ScheduleChange, first: number): string {
+  return `The schedule of '${role}' has changed to '${cron}', so nothing runs for ${iso(awaited)}, and the next due time is ${iso(first)}. If the job cannot wait, run \`${triggerCommand(role)}\``
+}
