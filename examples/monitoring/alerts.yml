@@ -143,15 +143,17 @@ groups:
         annotations:
           summary: "A commit of {{ $labels.role }} got no response. Check whether its records are in the topic before you write them again."
       - alert: MandateRunOverdue
-        expr: mandate_run_overdue > 0
+        # In a pause, a run by hand delays no later runs.
+        expr: mandate_run_overdue > 0 unless mandate_job_paused > 0
         for: 2m
         labels: { severity: warning }
         annotations:
           summary: "A run of {{ $labels.role }} in {{ $labels.instance }} is delaying later runs. If it hangs, restart that process."
       - alert: MandateJobFailing
         # Runs have failed for good, and none has succeeded on any replica. The three windows suit frequent and rare jobs.
+        # A paused job cannot succeed. Its gauge is missing during a failover, so the last line looks back.
         expr: >
-          (
+          ((
             sum by (cluster, namespace, job, role) (mandate_runs:increase3m{outcome="failed"}) > 1.5
             unless sum by (cluster, namespace, job, role) (mandate_runs:increase3m{outcome="done"}) > 0
           ) or (
@@ -160,7 +162,8 @@ groups:
           ) or (
             sum by (cluster, namespace, job, role) (mandate_runs:increase3h{outcome="failed"}) > 0
             unless sum by (cluster, namespace, job, role) (mandate_runs:increase3h{outcome="done"}) > 0
-          )
+          ))
+          unless max by (cluster, namespace, job, role) (max_over_time(mandate_job_paused[3m])) > 0
         for: 1m
         labels: { severity: warning }
         annotations:

@@ -62,11 +62,15 @@ export function collectMetrics(options: MetricsOptions): void {
   const shared = registeredOn(registry, services.runtime.wallNow())
   if (closing.aborted || shared.sources.has(client)) return
   const labelOf = roleLabeller(services, shared, roleLabel)
+  const { overdueRuns, pausedJobs } = services.userWork
   shared.sources.set(client, {
     roles: () =>
       client
         .health()
-        .roles.map((one) => [labelOf(one.role), { ...one, isOverdue: services.userWork.overdueRuns.has(one.role) }]),
+        .roles.map((one) => [
+          labelOf(one.role),
+          { ...one, isOverdue: overdueRuns.has(one.role), isPaused: pausedJobs.has(one.role) },
+        ]),
     fleets: () =>
       fleets().map((stats) => {
         zeroFleet(shared.instruments, stats.fleet, stats.indexedKeys !== undefined)

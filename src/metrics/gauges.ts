@@ -7,7 +7,7 @@ import type { FleetStats, MessageStats } from '../client/internals.js'
 import type { RoleHealth } from '../index.js'
 import type { AnyRegistry } from './instruments.js'
 
-type RoleStats = Omit<RoleHealth, 'toJSON'> & { readonly isOverdue: boolean }
+type RoleStats = Omit<RoleHealth, 'toJSON'> & { readonly isOverdue: boolean; readonly isPaused: boolean }
 
 export interface GaugeSource {
   roles(): readonly (readonly [label: string, RoleStats])[]
@@ -48,6 +48,11 @@ const ofRoles: Readonly<Record<string, GaugeDefinition<RoleStats>>> = {
     help: '1 while a run of the job has outlasted a minute and one due time, or ten due times.',
     aggregator: 'max',
     read: ({ isOverdue }) => Number(isOverdue),
+  },
+  mandate_job_paused: {
+    help: '1 while this process leads the job and has confirmed its pause.',
+    aggregator: 'max',
+    read: ({ isPaused }) => Number(isPaused),
   },
 }
 

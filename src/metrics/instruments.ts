@@ -117,7 +117,7 @@ const runs = [
     ['none', 'no-leader', 'overlap'].map((reason) => ({ outcome, reason })),
   ),
   { outcome: 'failed', reason: 'retried' },
-  ...['none', 'no-leader', 'overlap', 'late'].map((reason) => ({ outcome: 'skipped', reason })),
+  ...['none', 'no-leader', 'overlap', 'late', 'paused'].map((reason) => ({ outcome: 'skipped', reason })),
 ]
 const steps = {
   claim: ['won', 'taken', 'aborted', ...writeFailures.filter((label) => label !== 'error' && label !== 'closed')],

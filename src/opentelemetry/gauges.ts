@@ -1,4 +1,4 @@
-/** The gauges of a client's messages. Each collection reads them from the client's memory. */
+/** The gauges of a client's messages and paused jobs. Each collection reads them from the client's memory. */
 import { optionChecker } from '../base/option-checks.js'
 import { aClient, required, withMethods } from '../base/option-rules.js'
 import { internalsOf, type MessageStats } from '../client/internals.js'
@@ -28,15 +28,21 @@ export interface GaugeMeter {
 
 /** Options of `observeMessages`. */
 export interface MessageGaugeOptions {
-  /** The client whose fleets are reported. */
+  /** The client whose fleets and jobs are reported. */
   readonly client: CoordinationClient
   /** A `Meter` of your OpenTelemetry SDK, such as `metrics.getMeter('mandate')`. */
   readonly meter: GaugeMeter
 }
 
-interface GaugeDefinition {
+/** The value for each fleet or role. */
+type Values = readonly (readonly [subject: string, value: number])[]
+
+interface GaugeDescription {
   readonly description: string
   readonly unit: string
+}
+
+interface GaugeDefinition extends GaugeDescription {
   readonly read: (stats: MessageStats) => number
 }
 
@@ -73,14 +79,19 @@ const gauges: Readonly<Record<string, GaugeDefinition>> = {
   },
 }
 
+const pausedGauge: GaugeDescription = {
+  description: '1 while this process leads the job and has confirmed its pause.',
+  unit: '{job}',
+}
+
 const checkOptions = optionChecker<MessageGaugeOptions>('observeMessages', {
   client: aClient,
   meter: required(withMethods(['createObservableGauge'], 'a Meter of OpenTelemetry')),
 })
 
 /**
- * Reports the pending, overdue, stuck and stopped messages of the client's fleets to the meter. After `fleet.leave` or
- * `client.close`, the next collection reports 0.
+ * Reports the pending, overdue, stuck and stopped messages of the client's fleets to the meter, and the paused jobs
+ * that it leads. After `fleet.leave`, `resume` or `client.close`, the next collection reports 0.
  *
  * @example
  * ```ts
@@ -95,22 +106,28 @@ export function observeMessages(options: MessageGaugeOptions): void {
   checkOptions(options)
   const { services, closing, fleets } = internalsOf(options.client)
   if (closing.aborted) return
-  for (const [name, { read, ...definition }] of Object.entries(gauges)) {
+  const observe = (name: string, definition: GaugeDescription, attribute: string, values: () => Values): void => {
     const gauge = options.meter.createObservableGauge(name, definition)
     let reported: readonly string[] = []
     const callback: GaugeCallback = (result) => {
-      const current = (closing.aborted ? [] : fleets()).flatMap(({ fleet, messages }) =>
-        messages === undefined ? [] : [[fleet, read(messages)] as const],
-      )
+      const current = closing.aborted ? [] : values()
       // The SDK goes on exporting the last value of a series, so each series ends with 0.
-      for (const [fleet, value] of new Map([...reported.map((fleet) => [fleet, 0] as const), ...current])) {
+      for (const [subject, value] of new Map([...reported.map((subject) => [subject, 0] as const), ...current])) {
         // Without the member, the values of two clients in one process would replace each other.
-        result.observe(value, { 'mandate.fleet': fleet, 'mandate.member': services.settings.memberId })
+        result.observe(value, { [attribute]: subject, 'mandate.member': services.settings.memberId })
       }
-      reported = current.map(([fleet]) => fleet)
+      reported = current.map(([subject]) => subject)
       // The SDK is looping over its callbacks now, and would skip the next one.
       if (closing.aborted) void Promise.resolve().then(() => gauge.removeCallback(callback))
     }
     gauge.addCallback(callback)
   }
+  for (const [name, { read, ...definition }] of Object.entries(gauges)) {
+    observe(name, definition, 'mandate.fleet', () =>
+      fleets().flatMap(({ fleet, messages }) => (messages === undefined ? [] : [[fleet, read(messages)] as const])),
+    )
+  }
+  observe('mandate.job.paused', pausedGauge, 'mandate.role', () =>
+    [...services.userWork.pausedJobs].map((role) => [role, 1]),
+  )
 }

@@ -1,6 +1,6 @@
 /**
  * OpenTelemetry spans of the library's operations, trace context in the headers of fenced writes, and gauges of
- * messages. Needs the package `@opentelemetry/api`.
+ * messages and paused jobs. Needs the package `@opentelemetry/api`.
  *
  * @module mandate/opentelemetry
  */

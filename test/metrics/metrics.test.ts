@@ -381,7 +381,10 @@ describe('the label of roles', () => {
     await failure(client.lead('job-2', () => Promise.reject(new Error('Broken'))))
     let runs = 0
     void client.schedule('job-3', '* * * * * *', () => (runs++ === 0 ? pause(1) : new Promise(() => {})))
+    void client.schedule('job-4', '@yearly', async () => undefined)
     await clock.advance(30_000)
+    await clock.settle(client.pause('job-4'))
+    await clock.advance(1_000)
 
     const withRole = registry.getMetricsAsArray().filter((one) => Reflect.get(one, 'labelNames').includes('role'))
     const series = [before, await scrape(registry)].flatMap(Object.entries).filter(([name]) => name.includes('role='))

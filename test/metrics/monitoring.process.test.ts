@@ -148,6 +148,24 @@ describeUnless(missingPromtool, 'promtool', () => {
     )
   })
 
+  test.each([
+    ['is paused', '0x5 1x14', false],
+    ['is paused, through a failover', '0x5 1x10 stale _ 1 1', false],
+    ['was resumed', '0x5 1x5 0x8', true],
+  ])('judges a failed run and a long one of a job that %s', (_, paused, fires) => {
+    const series = {
+      'mandate_job_paused{role="job"}': paused,
+      'mandate_job_paused{role="job",instance="standby"}': '0x20',
+      'mandate_job_paused{role="other"}': '1x20',
+      'mandate_runs_total{role="job",outcome="failed",reason="none"}': '0x7 1x12',
+      'mandate_runs_total{role="job",outcome="skipped",reason="paused"}': '0+1x20',
+      'mandate_run_overdue{role="job"}': paused.includes('stale') ? '0x20' : '0x7 1x12',
+    }
+    const names = ['MandateJobFailing', 'MandateRunOverdue']
+    const firing = names.map((name) => `ALERTS{alertname="${name}",alertstate="firing"}`)
+    expectFound(series, fires ? firing : ['max_over_time(ALERTS[20m])'], fires)
+  })
+
   test('finds real series for every query of the dashboard, with the labels of its legend', async () => {
     const series = Object.keys(await scrape(await busyRegistry())).map((name) => [
       name.includes('{') ? name : `${name}{}`,

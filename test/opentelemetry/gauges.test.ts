@@ -1,4 +1,4 @@
-/** The gauges of messages, as OpenTelemetry's SDK collects them. */
+/** The gauges of messages and of paused jobs, as OpenTelemetry's SDK collects them. */
 import { metrics } from '@opentelemetry/api'
 import {
   AggregationTemporality,
@@ -73,6 +73,23 @@ test('the zeros of a closed client do not hide its successor with the same membe
   await clock.settle(first.close())
   await stuckMember(provider)
   expect(await collected(reader)).toEqual(series(4, expect.any(Number), 1))
+})
+
+test('reports a paused job, and 0 once it is resumed', async () => {
+  const [reader, client] = [newReader(), newClient({ memberId: 'a' })]
+  observeMessages({ client, meter: new MeterProvider({ readers: [reader] }).getMeter('mandate') })
+  void client.schedule('job', '@yearly', async () => undefined)
+  await clock.advance(5_000)
+  expect(await collected(reader)).toEqual([])
+  for (const [verb, value] of [
+    ['pause', 1],
+    ['resume', 0],
+  ] as const) {
+    await clock.settle(newClient()[verb]('job'))
+    await clock.advance(1_000)
+    const attributes = { 'mandate.role': 'job', 'mandate.member': 'a' }
+    expect(await collected(reader)).toEqual([['mandate.job.paused', value, attributes]])
+  }
 })
 
 test("takes a meter of OpenTelemetry's API, and refuses its provider", () => {
