@@ -14,6 +14,7 @@ const hour = 3_600_000
 const endWith = (status: ExitStatus): CommandEnd => ({ status, ending: undefined })
 const lost: CommandEnd = { status: 'SIGTERM', ending: { error: undefined, killAt: 0 } }
 const outcomes = async () => (await clock.settle(newClient().runs('job'))).map(({ outcome }) => outcome)
+const failures = async () => (await clock.settle(newClient().runs('job'))).map(({ failure }) => failure)
 
 useMachine()
 beforeEach(() => clock.stepWall(Date.parse('2027-01-01T09:59:55Z') - clock.wallNow()))
@@ -38,6 +39,7 @@ describe('the flags of a job', () => {
     [{ maxAttempts: 2 }, '--max-attempts needs --cron'],
     [{ oncePer: hour, maxAttempts: 2 }, 'with --once-per, --interrupted skip'],
     [{ interrupted: 'run' }, '--interrupted needs --cron or --once-per'],
+    [{ storeErrorText: true }, '--store-error-text needs --cron or --once-per'],
     [{ clockSetBack: 'run' }, '--clock-set-back needs --cron or --once-per'],
   ])('%j are refused with 2', async (flags, words) => {
     const error = await failure(checkJobFlags(flags))
@@ -102,6 +104,20 @@ describe('--cron', () => {
     await clock.advance(10_000)
     expect(await outcomes()).toEqual(['due', 'done', 'failed'])
     expect(job.warnings).toEqual([expect.stringContaining('The command ended with 3')])
+  })
+
+  test.each<[ExitStatus, JobFlags, object]>([
+    [3, {}, { exitCode: 3 }],
+    ['SIGKILL', {}, { signal: 'SIGKILL' }],
+    [3, { storeErrorText: true }, { exitCode: 3, text: expect.stringContaining('The command ended with 3') }],
+  ])('stores that the command ended with %s, under %j', async (status, flags, stored) => {
+    schedule(
+      jobOf(async () => endWith(status)),
+      '0 10 * * *',
+      flags,
+    )
+    await clock.advance(10_000)
+    expect(await failures()).toEqual([undefined, { errors: [], ...stored }])
   })
 
   test('with --on-error retry, starts a command that has failed again', async () => {
@@ -170,6 +186,7 @@ describe('--once-per', () => {
     const job = jobOf(() => pause(8_000).then(() => endWith(status)))
     expect([await once(job, { withinMs: 5_000 }), await once(job)]).toEqual([endWith(status), endWith(12)])
     expect(await outcomes()).toEqual([outcome])
+    expect(await failures()).toEqual([status === 0 ? undefined : { errors: [], exitCode: status }])
   })
 
   test.each([

@@ -36,6 +36,8 @@ export const advice: readonly (readonly [words: string, replacement: Replacement
   ["clockSetBack: 'run' (--clock-set-back run)", '--clock-set-back run'],
   ['timeZone or --time-zone', '--time-zone'],
   ["set onError: 'retry'", 'pass --on-error retry'],
+  ['Name a past due time of ', 'Pass --due with a past due time of '],
+  ['; use a new id', ifFlag('due', '; pass another --id, or none')],
   ['send less in one call, or raise leaseMs; also ', ''],
   [', or raise leaseMs', ifFlag('leaseMs', ', or raise --lease-ms', '')],
   // The transaction timeout of a command is its lease.
@@ -81,7 +83,7 @@ export const advice: readonly (readonly [words: string, replacement: Replacement
 /** No message of a fleet's members has an option with such a name, so it means the subcommand's flag. */
 const optionsWithFlags = /(?<=^|[ (])(?:leaseMs|maxAttempts|memberId|keepServing)(?=[ ,;.)]|$)/g
 /** The start of an error about an invalid value. */
-const invalidOption = /^(?:[a-z]+[A-Z]\w+|cron|partitions|weight)(?= is )/
+const invalidOption = /^(?:[a-z]+[A-Z]\w+|cron|id|partitions|weight)(?= is )/
 
 export function withShellAdvice(message: string, flags: readonly string[]): string {
   const asFlag = (option: string): string => (flags.includes(option) ? flagName(option) : option)

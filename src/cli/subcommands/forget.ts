@@ -1,4 +1,4 @@
-/** `mandate forget`: removes the note and the runs of a role, and what its dead members have left. */
+/** `mandate forget`: removes the note, the runs and the orders of a role, and what its dead members have left. */
 
 import { isCoordinationError } from '../../base/errors.js'
 import { systemRuntime } from '../../base/runtime.js'
@@ -49,7 +49,8 @@ export async function forget(role: string, flags: ClusterFlags): Promise<number>
     // If members remain, one that has gone may as well have left by itself.
     const hasCleared = hadMembers && !stays
     if (hasCleared) printMessage(`Removed the lease and the queue of ${name}, left by ${namesOf(idsOf(before))}`)
-    if (outcome === 'removed') printMessage(`Removed the note (checkpoint) and run history of ${name}`)
+    if (outcome === 'removed')
+      printMessage(`Removed the note (checkpoint) and run history of ${name}, with any pause or waiting trigger`)
     else {
       if (!hadMembers) await refuseEntity(client, role)
       const reason = outcome === 'nothing' ? 'There was nothing to remove:' : 'There is no notes topic, so'

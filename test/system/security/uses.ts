@@ -10,6 +10,7 @@ import { isCoordinationError } from '../../../src/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
 import { eventually } from '../../support/eventually.js'
 import { type Audit, topics } from './audit.js'
+import { rightsOf } from './documented-acls.js'
 
 type Use = (client: CoordinationClient, audit: Audit) => Promise<void>
 
@@ -114,6 +115,24 @@ export const uses: Readonly<Record<string, Use>> = {
     const leadership = await leaderOf(audit)
     await client.depose(leadership.role)
     expect(await audit.failure(leadership.send(record))).toMatchObject({ code: 'FENCED' })
+  },
+
+  async 'job operator'(client, audit) {
+    const { role } = audit.names
+    const stop = new AbortController()
+    // The replica has no right on the operator's id.
+    const replica = audit.client(await audit.userWith(rightsOf('job')))
+    const scheduled = replica.schedule(role, '@yearly', async () => undefined, { signal: stop.signal })
+    try {
+      await eventually(async () => (await replica.runs(role)).length > 0)
+      expect(await client.pause(role)).toEqual({ outcome: 'confirmed' })
+      expect(await client.trigger(role)).toMatchObject({ outcome: 'begun' })
+      expect(await client.resume(role)).toEqual({ outcome: 'confirmed' })
+      expect(await client.runs(role)).toContainEqual(expect.objectContaining({ outcome: 'done' }))
+    } finally {
+      stop.abort()
+      await scheduled
+    }
   },
 
   async 'fleet member'(client, audit) {
