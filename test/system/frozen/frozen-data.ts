@@ -31,6 +31,7 @@ const firstReleases = {
   retriedRuns: '2.0.0',
   innerCalls: '2.0.0',
   attemptsInBackups: '2.0.0',
+  jobOrders: '3.0.0',
 } as const
 
 export type Format = keyof typeof firstReleases

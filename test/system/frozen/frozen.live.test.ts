@@ -10,9 +10,11 @@ import {
   openLeaderPositions,
   openLeaseStore,
   openLongLeases,
+  openPausedJob,
   openRenewals,
   openRetriedJob,
   openRole,
+  openTriggeredJob,
 } from './open/roles.js'
 
 type Check = readonly [what: string, first: Format, era: Era, open: (reader: Reader) => Promise<void>]
@@ -36,6 +38,8 @@ const checks: readonly Check[] = [
   ['a live lease, and an exit notice', 'roles', 'future', openLongLeases],
   ['the runs of a job', 'jobs', 'past', openJob],
   ['a run that waits for its retry', 'retriedRuns', 'future', openRetriedJob],
+  ['a paused job', 'jobOrders', 'past', openPausedJob],
+  ['a served request with its failure, and one that waits', 'jobOrders', 'future', openTriggeredJob],
   ["a leader's offsets and positions", 'positions', 'past', openLeaderPositions],
   ['the lease store', 'leaseStore', 'future', openLeaseStore],
   ['members and owners', 'fleets', 'past', openOwners],

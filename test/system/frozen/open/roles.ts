@@ -80,6 +80,49 @@ export async function openRetriedJob(reader: Reader): Promise<void> {
   expect(runs).toEqual([{ dueAt: Number(reader.fact('retried run')), attempt: 2 }])
 }
 
+export async function openPausedJob(reader: Reader): Promise<void> {
+  const { client } = reader
+  const job = reader.name('paused-job')
+  const [next, ...past] = await client.runs(job)
+  expect(next).toMatchObject({ outcome: 'due', paused: 'confirmed', pausedAt: Number(reader.fact('paused at')) })
+  const stretch = { outcome: 'skipped', reason: 'paused', lastDueAt: Number(reader.fact('last skipped')) }
+  expect(past).toContainEqual(expect.objectContaining(stretch))
+
+  const stop = new AbortController()
+  const runs: DueRun[] = []
+  const work = async (_leadership: unknown, run: DueRun): Promise<void> => {
+    runs.push(run)
+    stop.abort()
+  }
+  // A leader that ignored the pause would make up for the missed due times before it served the request.
+  const scheduled = client.schedule(job, '* * * * * *', work, { signal: stop.signal })
+  const requested = await client.trigger(job, { waitMs: 120_000 })
+  await scheduled
+  expect(requested).toMatchObject({ outcome: 'begun', ...runs[0] })
+  expect((await client.runs(job))[0]).toMatchObject({ paused: 'confirmed', pausedAt: next?.pausedAt })
+}
+
+export async function openTriggeredJob(reader: Reader): Promise<void> {
+  const { client } = reader
+  const [job, dueAt] = [reader.name('triggered-job'), Number(reader.fact('triggered run'))]
+  const failure = {
+    errors: [{ name: 'TypeError' }, { name: 'Error', code: 'ECONNREFUSED' }],
+    text: 'This run fails on purpose (ECONNREFUSED: Zürich is closed)',
+  }
+  expect(await client.runs(job)).toMatchObject([{ outcome: 'failed', dueAt, triggerId: 'served', failure }])
+  expect(await client.trigger(job, { id: 'served' })).toEqual({ outcome: 'begun', id: 'served', dueAt, attempt: 1 })
+
+  const stop = new AbortController()
+  const runs: DueRun[] = []
+  const repeat = async (_leadership: unknown, run: DueRun): Promise<void> => {
+    runs.push(run)
+    stop.abort()
+  }
+  await client.schedule(job, '@yearly', repeat, { signal: stop.signal })
+  expect(runs).toEqual([{ dueAt, attempt: 2 }])
+  expect((await client.runs(job))[0]).toMatchObject({ outcome: 'done', triggerId: 'waiting' })
+}
+
 export async function openLeaderPositions(reader: Reader): Promise<void> {
   await reader.deleteGroup(reader.name('leader-positions'))
   const leadership = await reader.client.acquire(reader.name('reader'))

@@ -10,9 +10,11 @@ import {
   writeLeaderPositions,
   writeLeaseStore,
   writeLongLeases,
+  writePausedJob,
   writeRenewals,
   writeRetriedJob,
   writeRole,
+  writeTriggeredJob,
 } from './roles.js'
 import { type Writer, writerOf } from './writer.js'
 
@@ -28,6 +30,7 @@ const parts: Record<Era, readonly Part[]> = {
     ['roles', writeRole],
     ['roles', writeRenewals],
     ['jobs', writeJob],
+    ['jobOrders', writePausedJob],
     ['positions', writeLeaderPositions],
     ['fleets', writeOwners],
     ['fleets', writeShards],
@@ -42,6 +45,7 @@ const parts: Record<Era, readonly Part[]> = {
     ...accounts,
     ['methods', writeCalls],
     ['retriedRuns', writeRetriedJob],
+    ['jobOrders', writeTriggeredJob],
   ],
 }
 

@@ -80,6 +80,36 @@ export async function writeRetriedJob(writer: Writer): Promise<void> {
   await Promise.all([client.close(), scheduled])
 }
 
+/** A job that is due each second. Its first pause has skipped due times, and its second one lasts. */
+export async function writePausedJob(writer: Writer): Promise<void> {
+  const [client, job] = [writer.client('pauser'), writer.name('paused-job')]
+  const scheduled = client.schedule(job, '* * * * * *', async () => undefined)
+  const obey = (order: 'pause' | 'resume') => until(async () => (await client[order](job)).outcome === 'confirmed')
+  await obey('pause')
+  // A pause that ends before the next due time skips nothing.
+  await until(async () => ((await client.runs(job))[0]?.dueAt ?? Number.POSITIVE_INFINITY) < Date.now() - 2_000)
+  await obey('resume')
+  await obey('pause')
+  const runs = await client.runs(job)
+  writer.report('paused at', runs[0]?.pausedAt)
+  writer.report('last skipped', runs.findLast(({ reason }) => reason === 'paused')?.lastDueAt)
+  await Promise.all([client.close(), scheduled])
+}
+
+/** A yearly job whose extra run has failed. The request to repeat that run waits for a leader. */
+export async function writeTriggeredJob(writer: Writer): Promise<void> {
+  const [client, job] = [writer.client('triggered'), writer.name('triggered-job')]
+  const cause = Object.assign(new Error('Zürich is closed'), { code: 'ECONNREFUSED' })
+  const fail = (): Promise<void> => Promise.reject(new TypeError('This run fails on purpose', { cause }))
+  const scheduled = client.schedule(job, '@yearly', fail, { storeErrorText: true })
+  await until(async () => (await client.trigger(job, { id: 'served' })).outcome === 'begun')
+  const failed = await until(async () => (await client.runs(job)).find(({ outcome }) => outcome === 'failed') ?? false)
+  writer.report('triggered run', failed === false ? undefined : failed.dueAt)
+  await Promise.all([client.close(), scheduled])
+  const { outcome } = await writer.client('operator').trigger(job, { due: 'failed', id: 'waiting', waitMs: 1 })
+  if (outcome !== 'unconfirmed') throw new Error(`The request that should wait is ${outcome}`)
+}
+
 /** Two groups have read a, b and c. The test deletes Kafka's offsets of the second. */
 export function writeLeaderPositions(writer: Writer): Promise<void> {
   const topic = writer.name('leader-input')
