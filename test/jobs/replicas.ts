@@ -26,11 +26,11 @@ export let operator: ClientProcess
 export function useReplicas(): void {
   useProcesses()
   beforeEach(() => {
-  setTime(ten - 10_000)
-  calls = []
-  warnings = []
-  operator = startProcess('operator')
-})
+    setTime(ten - 10_000)
+    calls = []
+    warnings = []
+    operator = startProcess('operator')
+  })
 }
 
 export const setTime = (ms: number): void => clock.stepWall(ms - clock.wallNow())

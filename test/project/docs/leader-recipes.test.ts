@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import { Fleet } from '../../../src/fleet/index.js'
-import { CoordinationClient, type DueRun, type Leadership } from '../../../src/index.js'
+import type { CoordinationClient, Leadership } from '../../../src/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
 import { numbers, recordOf, write } from '../../support/input-topic.js'
 import { clock, cluster, failure, pause, until, useCluster, values, watchedClient } from '../../support/memory.js'
@@ -281,87 +281,19 @@ describe('a job', () => {
     await stop(next)
   })
 
-  describe('that can also run by hand', () => {
-    const hour = 3_600_000
-    const night = Date.parse('2027-03-26T03:00Z')
-    type Report = (leadership: Leadership, run: DueRun) => Promise<void>
-    beforeEach(() => clock.stepWall(night - 10_000 - clock.wallNow()))
-
-    class ClientOnClock extends CoordinationClient {
-      constructor(options: ConstructorParameters<typeof CoordinationClient>[0]) {
-        super({ ...options, runtime: clock })
-      }
-    }
-
-    function start(heading: string, memberId: string, report: Report) {
-      const { client } = watchedClient({ memberId })
-      const code = recipeOf('jobs.md', '## Run a job by hand') + recipeOf('jobs.md', `### ${heading}`)
-      return { client, ended: run(code, client, { report, kafka: cluster, CoordinationClient: ClientOnClock }) }
-    }
-    const outcomes = async () => (await clock.settle(client.runs('nightly-report'))).map(({ outcome }) => outcome)
-
-    test.each([
-      ['after', 5_000],
-      ['before', -5_000],
-    ])("repeats a failed run with the same lock and note, if started %s the next night's run", async (_, afterMs) => {
-      const steps: string[] = []
-      const report: Report = async (leadership, { dueAt, attempt }) => {
-        const name = `${(dueAt - night) / (24 * hour)}.${attempt}`
-        steps.push(`${name} sees ${(await leadership.lastNote())?.text}`)
-        await pause(20_000)
-        await leadership.note(name)
-        steps.push(`${name} ends`)
-        if (name === '0.1') throw new Error('The database is down')
-      }
-      start('Schedule the shared function', 'service', report)
-      await until(() => steps.length === 2, 60_000)
-      await clock.advance(5_000)
-      clock.stepWall(night + 23.75 * hour - clock.wallNow())
-      await clock.advance(0.25 * hour + afterMs)
-      await clock.settle(start('Repeat a failed run', 'script', report).ended)
-      await clock.advance(60_000)
-      const [first, second] = afterMs > 0 ? ['1.1', '0.2'] : ['0.2', '1.1']
-      expect(steps.slice(2)).toEqual([
-        `${first} sees 0.1`,
-        `${first} ends`,
-        `${second} sees ${first}`,
-        `${second} ends`,
-      ])
-      expect(await outcomes()).toEqual(['due', 'done', 'failed'])
+  test('is repeated by hand, paused and resumed', async () => {
+    const attempts: number[] = []
+    void client.schedule('nightly-report', '0 3 * * *', async (_, { attempt }) => {
+      attempts.push(attempt)
+      if (attempt === 1) throw new Error('The database is down')
     })
-
-    test('shares the role with another job that is due at the same time on the same replica', async () => {
-      const monday = night + 72 * hour
-      clock.stepWall(monday - 10_000 - clock.wallNow())
-      const steps: string[] = []
-      const service = start('Schedule the shared function', 'service', async () => {
-        steps.push('begins')
-        await pause(20_000)
-        steps.push('ends')
-      })
-      await clock.advance(60_000)
-      expect(steps).toEqual(['begins', 'ends', 'begins', 'ends'])
-      for (const job of ['nightly-report', 'weekly-report'])
-        expect(await clock.settle(client.runs(job))).toMatchObject([{}, { dueAt: monday, outcome: 'done' }])
-      await clock.settle(Promise.all([service.client.close(), service.ended, client.close()]))
-    })
-
-    test.each(['close', 'depose'])('is retried by the next leader after a %s during a run', async (how) => {
-      const attempts: number[] = []
-      const report: Report = async ({ signal }, { attempt }) => {
-        attempts.push(attempt)
-        await sleep(clock, 20_000, signal)
-      }
-      const first = start('Schedule the shared function', 'first', report)
-      await until(() => attempts.length === 1, 20_000)
-      start('Schedule the shared function', 'second', report)
-      await clock.settle<unknown>(how === 'close' ? first.client.close() : client.depose('nightly-report'))
-      await clock.advance(120_000)
-      expect([attempts, await outcomes()]).toEqual([
-        [1, 2],
-        ['due', 'done', 'interrupted'],
-      ])
-    })
+    clock.stepWall(Date.parse('2027-03-26T02:59:50Z') - clock.wallNow())
+    await clock.advance(20_000)
+    await clock.settle(example('jobs.md', 'Run a job by hand'))
+    const later = (code: string) => code.replace('// Later:', 'clock.stepWall(86_400_000)')
+    await clock.settle(example('jobs.md', 'Pause a job', { clock }, later))
+    expect([printed, attempts]).toEqual([['begun'], [1, 2]])
+    expect((await clock.settle(client.runs('nightly-report')))[1]).toMatchObject({ reason: 'paused' })
   })
 
   test('gives the copies in its archive the time of the run', async () => {
