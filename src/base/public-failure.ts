@@ -4,7 +4,7 @@
  * All services read those topics, so an error's text is left out. A program may put any text into a name or a code
  * too, so those pass only if they look like constants.
  */
-import { errorsIn, type Failure, fieldOf } from './thrown.js'
+import { errorsIn, type Failure, fieldOf, isError, orUndefined } from './thrown.js'
 
 const maxLength = 48
 const constants = [
@@ -21,11 +21,15 @@ export function publicFailureOf(thrown: unknown): Failure {
   return { error: constantIn(thrown, 'name') ?? 'Error', ...(reason !== undefined && { reason }) }
 }
 
-/** The name and the code of the error, and then those of its causes. */
+/**
+ * The name and the code of the error, and then those of its causes. A cause may be a user's record, whose `name` looks
+ * like a constant. So only an `Error` gives its name. Some drivers throw plain objects with a message and a code.
+ */
 export function publicErrorsOf(thrown: unknown): readonly { readonly name: string; readonly code?: string }[] {
   return [...errorsIn(thrown)].map((one) => {
-    const code = constantIn(one, 'code')
-    return { name: constantIn(one, 'name') ?? 'Error', ...(code !== undefined && { code }) }
+    const name = orUndefined(() => isError(one)) ? constantIn(one, 'name') : undefined
+    const code = typeof fieldOf(one, 'message') === 'string' ? constantIn(one, 'code') : undefined
+    return { name: name ?? 'Error', ...(code !== undefined && { code }) }
   })
 }
 
