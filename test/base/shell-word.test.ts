@@ -17,6 +17,10 @@ test('a quoted text has no character that a terminal acts on, except newlines at
 })
 
 test("the console's page quotes each text in the same way", async () => {
-  const { commandLine } = await import(new URL('../../src/cli/console/page/text.js', import.meta.url).href)
-  for (const text of texts.map((one) => `a${one}`)) expect(commandLine('ls', [text])).toBe(`ls ${shellWord(text)}`)
+  const { commandLine, setClusterWords } = await import(
+    new URL('../../src/cli/console/page/commands.js', import.meta.url).href
+  )
+  setClusterWords([])
+  for (const text of texts.map((one) => `a${one}`))
+    expect(commandLine('ls', [text])).toBe(`mandate ls ${shellWord(text)}`)
 })

@@ -52,6 +52,17 @@ describe('leadershipStatus', () => {
     })
   })
 
+  it.each([
+    ['without a lease', [], 0],
+    ['whose lease has expired', [leaseOfA(10_000)], 480_000],
+  ])('calls the standbys of a role %s unconfirmed', (_, lease, now) => {
+    const { roster } = leadershipStatus(folded([...members, ...lease]), { ...context, now })
+    expect(roster.slice(-2)).toMatchObject([
+      { memberId: 'b', isUnconfirmed: true },
+      { memberId: 'c', isUnconfirmed: true },
+    ])
+  })
+
   it('prints as JSON with 64-bit numbers as text', () => {
     const status = leadershipStatus(folded([...members, leaseOfA(10_000)]), { ...context, authority: 'current' })
     expect(JSON.parse(JSON.stringify(status))).toMatchObject({

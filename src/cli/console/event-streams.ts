@@ -8,6 +8,8 @@ import type { ServerResponse } from 'node:http'
 import type { Runtime, Timer } from '../../base/runtime.js'
 
 export interface EventSource {
+  /** The data of a stream's first event. */
+  readonly beginning?: object
   roles(): Iterable<string>
   role(role: string): object
   cluster(): object
@@ -70,7 +72,7 @@ export class EventStreams {
     // After an error Node also emits `close`, which cleans up.
     response.on('error', () => undefined)
     response.write(`retry: ${reconnectMs}\n\n`)
-    this.#write(stream, 'begin', {})
+    this.#write(stream, 'begin', this.#source.beginning ?? {})
     this.#sendNews(stream)
     this.#heartbeat ??= this.#runtime.setTimer(heartbeatMs, () => this.#sendHeartbeats())
   }

@@ -12,8 +12,8 @@ import { type Runtime, waitAtMost } from '../../base/runtime.js'
 import type { PastTerm } from '../../election/history.js'
 import type { JsonOf } from '../../format/json.js'
 import { isForgetMember } from '../forget-member.js'
-import { inShellWords } from '../output/shell-words.js'
 import type { ConsoleClient } from './observer.js'
+import { problemText } from './problem-text.js'
 import type { SeenTerm } from './role-registry.js'
 import { isLate } from './silence.js'
 
@@ -97,7 +97,7 @@ export function cachedHistories(client: ConsoleClient, runtime: Runtime, signal:
       if (lastTerms.size > maxKept) takeFirst(lastTerms)
       return { terms }
     } catch (error) {
-      return { terms: [], problem: inShellWords(thrownMessage(error)) }
+      return { terms: [], problem: problemText(thrownMessage(error)) }
     } finally {
       readings -= 1
     }
@@ -118,7 +118,7 @@ export function cachedHistories(client: ConsoleClient, runtime: Runtime, signal:
 export function timelineOf(read: readonly PastTerm[], seen: readonly SeenTerm[]): readonly TermJson[] {
   // The token identifies a term. The number of the term may differ between log and console where it is not exact.
   const terms = new Map<string, TermJson>()
-  for (const { token, term, beganAt, endedAt, silentSince, leaseMs: _, ...rest } of seen) {
+  for (const { token, term, beganAt, endedAt, silentSince, leaseMs: _, hasExited: __, ...rest } of seen) {
     terms.set(token.toString(), {
       ...rest,
       token: token.toString(),
@@ -134,10 +134,11 @@ export function timelineOf(read: readonly PastTerm[], seen: readonly SeenTerm[])
     const wasSeenToEnd = one.ending === 'open' && known !== undefined && known.ending !== 'open'
     const { ending, endedAt } = wasSeenToEnd ? known : fields
     const { endedAt: __, ...begun } = fields
-    const { leaseMs } = seen.find(({ token }) => token.equals(one.token)) ?? seen.at(-1) ?? {}
-    const hasExited = known?.ending === 'expired' && known.silentSince === known.endedAt
-    const silentSince = (hasExited && known.endedAt) || confirmedAt
-    const silence = ending === 'expired' || fellSilent(one, leaseMs) ? { silentSince } : {}
+    const same = seen.find(({ token }) => token.equals(one.token))
+    const { leaseMs } = same ?? seen.at(-1) ?? {}
+    const silentSince = (same?.hasExited && known?.silentSince) || confirmedAt
+    const wasSeenSilent = wasSeenToEnd && known.silentSince !== undefined
+    const silence = wasSeenSilent || fellSilent(one, leaseMs) ? { silentSince } : {}
     terms.set(fields.token, { ...begun, ending, ...(endedAt === undefined ? {} : { endedAt }), ...silence })
   }
   const newestFirst = [...terms.values()].sort((a, b) => (BigInt(a.term) < BigInt(b.term) ? 1 : -1))

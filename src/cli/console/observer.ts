@@ -11,8 +11,8 @@ import { withSignal } from '../../base/linked-signal.js'
 import { Notifier } from '../../base/notifier.js'
 import { type Runtime, sleep } from '../../base/runtime.js'
 import type { CoordinationClient } from '../../index.js'
-import { inShellWords } from '../output/shell-words.js'
 import type { FleetRegistry } from './fleet-registry.js'
+import { problemText } from './problem-text.js'
 import type { RoleRegistry } from './role-registry.js'
 
 export type ConsoleClient = Pick<CoordinationClient, 'watch' | 'roles' | 'describe' | 'history' | 'health'>
@@ -159,7 +159,7 @@ export class ConsoleObserver {
 
   #setAway(problem: string): void {
     this.#registry.outdateExpired()
-    this.#setCluster({ state: 'away', heardAt: this.#cluster.heardAt, problem: inShellWords(problem) })
+    this.#setCluster({ state: 'away', heardAt: this.#cluster.heardAt, problem: problemText(problem) })
   }
 
   #setCluster(cluster: ClusterView): void {

@@ -15,6 +15,8 @@ const names: Readonly<Record<string, string>> = {
   'index.html': 'text/html; charset=utf-8',
   'console.css': 'text/css; charset=utf-8',
   'icon.svg': 'image/svg+xml',
+  'announcer.js': javascript,
+  'commands.js': javascript,
   'findings.js': javascript,
   'fleet-page.js': javascript,
   'fleet-tables.js': javascript,

@@ -2,7 +2,7 @@
  * Writes a role for the console's JSON: the fields of its status as the command line prints them, `changedAt`,
  * `findings`, and its place in a fleet.
  */
-import { leaderField } from '../../election/status.js'
+import { leaderField, unconfirmed } from '../../election/status.js'
 import { findingsOf } from './findings.js'
 import type { FleetRegistry } from './fleet-registry.js'
 import type { RoleView } from './role-registry.js'
@@ -39,5 +39,5 @@ export function roleJson(role: string, view: RoleView | undefined, fleets: Fleet
     // The holder stays: it is the last one that was known.
     ...(isOutdated ? ({ state: 'unknown', authority: 'unknown', current: false, findings: [] } as const) : {}),
   }
-  return { ...shown, ...leaderField(shown) }
+  return { ...shown, ...leaderField(shown), ...(isOutdated && { roster: unconfirmed(fields.roster) }) }
 }

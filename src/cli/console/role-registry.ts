@@ -6,7 +6,7 @@
  * service may come back, and for as long as its job fails. One that `forget` has removed goes with the next list.
  */
 import type { Runtime } from '../../base/runtime.js'
-import type { TermEnding } from '../../election/history.js'
+import type { PastTerm, TermEnding } from '../../election/history.js'
 import type { LeadershipStatus } from '../../election/status.js'
 import type { MemberId } from '../../format/names.js'
 import type { FencingToken } from '../../format/token.js'
@@ -43,6 +43,8 @@ export interface SeenTerm {
   readonly endedAt: number | undefined
   /** The time of its last renewal, if it expired or got a successor. */
   readonly silentSince: number | undefined
+  /** Whether an exit notice ended its lease. `silentSince` is then the time of the notice. */
+  readonly hasExited?: boolean
   readonly leaseMs: number
 }
 
@@ -53,6 +55,8 @@ interface RegisteredRole {
   /** Monotonic ms at which holder, state or term last changed, or at which the role was first seen. */
   unchangedSince: number
   terms: readonly SeenTerm[]
+  /** The newest ended terms that were read from the log, oldest first. */
+  readTerms: readonly PastTerm[]
   /** Whether it is taken as removed by `forget`, once a list lacks it. */
   isRetired: boolean
 }
@@ -165,6 +169,19 @@ export class RoleRegistry {
     return this.#entries.get(role)?.terms ?? []
   }
 
+  /**
+   * A reading of the log, with the ended terms of earlier readings. Compaction removes them, and what the console saw
+   * of a term says less than the log did.
+   */
+  withEarlierTerms(role: string, read: readonly PastTerm[]): readonly PastTerm[] {
+    const entry = this.#entries.get(role)
+    if (entry === undefined) return read
+    const byToken = new Map([...read, ...entry.readTerms].map((term) => [term.token.toString(), term]))
+    const terms = [...byToken.values()].sort((a, b) => Number(a.term - b.term))
+    entry.readTerms = terms.filter(({ ending }) => ending !== 'open').slice(-maxTerms)
+    return terms
+  }
+
   #outdate(entry: RegisteredRole): void {
     if (entry.view.isOutdated) return
     entry.view = { ...entry.view, isOutdated: true }
@@ -188,7 +205,7 @@ export class RoleRegistry {
     const terms = hasChanged || known === undefined ? termsAfter(known?.terms, status) : known.terms
     const hasLed = known !== undefined && leads(known.view.status) && now - known.unchangedSince > longestForgetMs
     const isRetired = hasRetired(view) || (known?.isRetired === true && !hasLed)
-    this.#entries.set(role, { view, watchedAt, unchangedSince, terms, isRetired })
+    this.#entries.set(role, { view, watchedAt, unchangedSince, terms, readTerms: known?.readTerms ?? [], isRetired })
     if (known === undefined || shown(known.view) !== shown(view)) this.#changed(role)
   }
 }
@@ -241,18 +258,25 @@ function termsAfter(terms: readonly SeenTerm[] | undefined, status: LeadershipSt
   const hasExited = last?.ending === 'open' && !isLate(observedAt - renewedAt, Number(lease?.deadline) - renewedAt)
   const end =
     state === 'expired'
-      ? ({ ending: 'expired', endedAt: observedAt, silentSince: hasExited ? observedAt : renewedAt } as const)
-      : ({ ending: 'open', endedAt: undefined, silentSince: undefined } as const)
+      ? ({
+          ending: 'expired',
+          endedAt: observedAt,
+          silentSince: hasExited ? observedAt : renewedAt,
+          hasExited,
+        } as const)
+      : ({ ending: 'open', endedAt: undefined, silentSince: undefined, hasExited: false } as const)
   if (begins && last?.token.equals(token) && last.ending !== 'vacated')
     return [...earlier, { ...last, term, termExact, ...end }]
   const closing = begins ? 'succeeded' : state === 'unreadable' ? 'unreadable' : 'vacated'
   // The watch reports no renewals, and may report the successor before the expiry. Without an exit notice, a successor
   // has waited for a lease.
-  const silentSince = begins && last !== undefined ? Math.max(last.beganAt, observedAt - last.leaseMs) : undefined
+  const silentSince =
+    last?.silentSince ?? (begins && last ? Math.max(last.beganAt, observedAt - last.leaseMs) : undefined)
+  const wasOpen = last?.ending === 'open' || last?.ending === 'expired'
   const closed =
     last === undefined
       ? []
-      : [last.ending === 'open' ? ({ ...last, ending: closing, endedAt: observedAt, silentSince } as const) : last]
+      : [wasOpen ? ({ ...last, ending: closing, endedAt: observedAt, silentSince } as const) : last]
   if (!begins) return [...earlier, ...closed]
   const begun: SeenTerm = {
     holder,

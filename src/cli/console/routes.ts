@@ -10,7 +10,6 @@ import { isCoordinationError } from '../../base/errors.js'
 import { methodIn } from '../../format/fleet/method-body.js'
 import { isForgetMember } from '../forget-member.js'
 import { versioned } from '../output/results.js'
-import { inShellWords } from '../output/shell-words.js'
 import type { ReadableRuns } from '../readable-runs.js'
 import type { EventStreams } from './event-streams.js'
 import type { FleetRegistry, ObservedFleet } from './fleet-registry.js'
@@ -19,6 +18,7 @@ import { hostName, mayCall } from './host-check.js'
 import type { JobRuns } from './job-runs.js'
 import type { ConsoleClient, ConsoleObserver } from './observer.js'
 import type { PageFile } from './page-files.js'
+import { problemText } from './problem-text.js'
 import type { RecentTerms } from './recent-terms.js'
 import type { RoleRegistry } from './role-registry.js'
 
@@ -148,7 +148,7 @@ export function requestHandler(
       send(response, 200, json, textOf({ fleet: name, ...unserved, ...(await ask(fleet, query, gone.signal)) }))
     } catch (error) {
       if (!isCoordinationError(error)) throw error
-      refuse(response, error.code === 'CONFIG' ? 400 : 503, inShellWords(error.message))
+      refuse(response, error.code === 'CONFIG' ? 400 : 503, problemText(error.message))
     }
   }
 
@@ -178,7 +178,8 @@ export function requestHandler(
       return refuse(response, 404, `the console knows no role ${JSON.stringify(role)}; see /api/roles for the names`)
     const [read] = await Promise.all([found ?? historyOf(role, registry.view(role)?.changedAt), observer.refreshed()])
     services.recent.take(role, read)
-    const history = { startedAt, ...read, terms: timelineOf(read.terms, registry.terms(role)) }
+    const terms = timelineOf(registry.withEarlierTerms(role, read.terms), registry.terms(role))
+    const history = { startedAt, ...read, terms }
     send(response, 200, json, textOf({ ...roleJson(role), cluster: observer.cluster, history }))
   }
 
@@ -188,7 +189,8 @@ export function requestHandler(
     // A reading would hold the response up until its timeout.
     if (state === 'away') void observer.refreshed()
     const { runs, problem } = state === 'away' ? { runs: [], problem: outage } : await services.runsOf(role)
-    send(response, 200, json, textOf({ role, runs: problem === undefined ? runs : services.jobs.known(role), problem }))
+    const known = problem === undefined ? { runs } : { runs: services.jobs.known(role), problem: problemText(problem) }
+    send(response, 200, json, textOf({ role, ...known }))
   }
 
   function streamEvents(request: IncomingMessage, response: ServerResponse): void {

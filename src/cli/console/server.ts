@@ -27,6 +27,8 @@ import { termsByRole } from './term-log.js'
 export interface ConsoleOptions extends ConsoleSource {
   /** Shown on each page, so it must hold no credential. */
   readonly clusterName?: string
+  /** The flags that each command on a page gets, such as `--brokers` and its value. They must hold no credential. */
+  readonly clusterWords?: readonly string[]
   /** Name or address to listen on, such as `127.0.0.1`. */
   readonly host: string
   /** 0 takes a free port. */
@@ -59,6 +61,7 @@ export async function startConsole(options: ConsoleOptions): Promise<RunningCons
   const { signal, unlink } = linkedSignal([options.signal, own.signal])
   const streams = new EventStreams(
     {
+      beginning: { clusterWords: options.clusterWords ?? [] },
       roles: () => current.registry.roles(),
       role: (role) => current.roleJson(role),
       cluster: () => current.fleets.withUnserved({ ...current.observer.cluster, name: options.clusterName }),

@@ -30,7 +30,7 @@ export function rolesTable(statuses: readonly LeadershipStatus[]): string {
       `${status.token ?? nothing}${status.authority === 'superseded' ? coordinatorText(status) : ''}`,
       termText(status),
       leaseLeft(status),
-      String(status.roster.length),
+      `${status.roster.length}${isUnconfirmed(status) ? ' unconfirmed' : ''}`,
       beganText(status),
     ]),
   })
@@ -72,7 +72,7 @@ export function statusBlock(status: LeadershipStatus): string {
     ['term', termText(status)],
     ['term began', beganText(status)],
     ['lease left', leaseLeft(status)],
-    ['standbys', status.roster.map(({ memberId }) => printable(memberId)).join(', ') || nothing],
+    ['standbys', standbysText(status)],
   ]
   return [printable(status.role), ...fields.map(([name, value]) => `  ${name.padEnd(10)}  ${value}`)].join('\n')
 }
@@ -115,6 +115,15 @@ export function changeLine(status: LeadershipStatus): string {
  */
 function stateOf({ state, authority }: LeadershipStatus): string {
   return authority === 'superseded' ? `${state}, token refused` : state
+}
+
+function isUnconfirmed({ roster }: LeadershipStatus): boolean {
+  return roster.some((member) => member.isUnconfirmed)
+}
+
+function standbysText(status: LeadershipStatus): string {
+  const names = status.roster.map(({ memberId }) => printable(memberId)).join(', ') || nothing
+  return isUnconfirmed(status) ? `${names} (unconfirmed: only a live leader checks that standbys are alive)` : names
 }
 
 function coordinatorText({ token, coordinatorToken }: LeadershipStatus): string {

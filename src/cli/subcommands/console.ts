@@ -1,6 +1,7 @@
 /** `mandate console`: serves a page of who leads until a signal ends it. */
 import { systemRuntime } from '../../base/runtime.js'
 import { internalsOf } from '../../client/internals.js'
+import { clusterWords } from '../console/cluster-words.js'
 import { hostName } from '../console/host-check.js'
 import { startConsole } from '../console/server.js'
 import { sourceOf, untilSpent } from '../console/source.js'
@@ -26,6 +27,7 @@ export async function openConsole({ host, port, allowHost, ...flags }: ConsoleFl
       const { url, closed, switchTo } = await startConsole({
         ...sourceOf(first),
         clusterName: `${brokers.join(', ')}${flags.topic === undefined ? '' : ` · ${flags.topic}`}`,
+        clusterWords: clusterWords(flags, brokers, process.env),
         host,
         port,
         allowedHosts,

@@ -8,7 +8,7 @@ import { coordinationError } from '../../../src/base/errors.js'
 import { whenAborted } from '../../../src/base/linked-signal.js'
 import type { ConsoleClient } from '../../../src/cli/console/observer.js'
 import type { PastTerm } from '../../../src/election/history.js'
-import { type LeadershipStatus, leaderField } from '../../../src/election/status.js'
+import { type LeadershipStatus, leaderField, unconfirmed } from '../../../src/election/status.js'
 import { withJson } from '../../../src/format/json.js'
 import { parseMemberId, parseRole } from '../../../src/format/names.js'
 import { FencingToken } from '../../../src/format/token.js'
@@ -34,10 +34,11 @@ export function statusOf(name: string, fields: RoleFields = {}): LeadershipStatu
   const { state = 'held', holder = 'node-a', token = '7:0', term = 10, authority = 'current' } = fields
   const { expiresInMs = 25_000, leaseMs = 30_000, roster = ['node-b'] } = fields
   const observedAt = Date.now()
+  const members = roster.map((member, rank) => ({ memberId: parseMemberId(member), offset: BigInt(rank), rank }))
   const common = {
     role: parseRole(name),
     state,
-    roster: roster.map((member, rank) => ({ memberId: parseMemberId(member), offset: BigInt(rank), rank })),
+    roster: state === 'held' ? members : unconfirmed(members),
     observedAt,
   }
   if (withoutLease.has(state)) {
@@ -177,6 +178,9 @@ export class FakeClient implements ConsoleClient {
 export const away: Error = coordinationError('TRANSPORT', 'roles() was not answered within 10000 ms', {
   retriable: true,
 })
+
+/** What the console makes of `away`. */
+export const awayText = 'no answer for 10 s'
 
 /** The error of a closed client. */
 export const closed: Error = coordinationError('CLOSED', 'The client is closed; create a new one', {})

@@ -169,10 +169,15 @@ describeWithChromium('the console', () => {
     await page.type(nameIn(2))
     await page.until(`${names}.join() === '${nameIn(2)}' && ${summary}.endsWith('belongs to the partition 2.')`)
     expect(await page.evaluate(texts('#fleet-table tbody a'))).toEqual([nameIn(2), 'pod-a'])
+    expect(await page.evaluate(texts('#fleet-table [data-label=State]')), 'no such entity exists').toEqual([
+      'not looked up',
+    ])
+    expect(await page.evaluate(summary)).toContain(`If an entity named ${nameIn(2)} exists`)
     await page.evaluate("document.querySelector('#fleet-table a').click()")
     await page.until(
       `${summary} === 'pod-a owns its partition 2: assigned to even out the shares.' && ${names}.join() === 'pod-a'`,
     )
+    expect(await page.evaluate(texts('#fleet-troubles'))).toEqual([expect.stringContaining('even a mistyped one')])
     expect(page.complaints).toEqual([])
   })
 
@@ -271,10 +276,12 @@ describeWithChromium('the console', () => {
     expect(await page.evaluate('document.images.length')).toBe(0)
 
     const names = ['-x', "O'Neil  & $HOME", markup, 'a\n\u200bé\\n', '*']
-    const quoting = `import('/text.js').then(({ commandLine }) => commandLine('printf [%s]', ${JSON.stringify(names)}))`
+    const quoting = `import('/commands.js').then(({ commandLine }) => commandLine('[%s]', ${JSON.stringify(names)}))`
     const line = String(await page.evaluate(quoting))
     expect(line).not.toMatch(/\p{C}/u)
-    expect(execFileSync('bash', ['-c', line], { encoding: 'utf8' })).toBe(`[--][${names.join('][')}]`)
+    expect(execFileSync('bash', ['-c', `mandate() { printf "$@"; }; ${line}`], { encoding: 'utf8' })).toBe(
+      `[--][${names.join('][')}]`,
+    )
 
     expect(await page.evaluate(texts('#fleet-troubles code'))).toContain('mandate fleet retry accounts acme')
     await feeder.send(fleet.message('calm', 'wait'))

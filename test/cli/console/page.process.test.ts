@@ -13,7 +13,7 @@ import { startConsole } from '../../../src/cli/console/server.js'
 import { FencingToken } from '../../../src/format/token.js'
 import type { Page, View } from './chromium.js'
 import { Chromium, describeWithChromium } from './chromium.js'
-import { away, FakeClient, pastTerm } from './fake-client.js'
+import { away, awayText, FakeClient, pastTerm } from './fake-client.js'
 
 const unstrained = { isSaturated: false, isStranded: false, bytesPerSecond: 0 }
 
@@ -405,6 +405,91 @@ describeWithChromium('the page', () => {
     expect(await page.evaluate('document.activeElement.id')).toBe('role-title')
     await page.evaluate('history.back()')
     await page.until("!document.getElementById('overview').hidden")
+    expect(await page.evaluate(`document.activeElement === ${rowOf('prod.lonely')}.querySelector('a')`)).toBe(true)
+    await page.evaluate('history.forward()')
+    await page.until("!document.getElementById('role').hidden")
+    expect(await page.evaluate('document.activeElement.id')).toBe('role-title')
+    await page.evaluate(`${rowOf('prod.lonely')}.remove(); history.back()`)
+    await page.until("!document.getElementById('overview').hidden")
+    expect(await page.evaluate('document.activeElement.id'), 'the link is gone').toBe('content')
+  })
+
+  test('finds a role by each of its findings, also behind an error', async () => {
+    const client = variety()
+    client.set('bill', { roster: [], token: '7:31000' })
+    client.histories.set('bill', quickTerms(11))
+    const recordedRuns = async () => new Map([['bill', [{ dueAt: 1_000, attempt: 1, outcome: 'failed' }]]])
+    const page = await open((await start(client, undefined, { recordedRuns })).url)
+    await page.until(`${text('#findings')}.includes('Job fails: bill') && ${rowOf('bill')}.matches('.restless')`)
+    for (const [words, other] of [
+      ['no standby', ['prod.lonely']],
+      ['changes often', ['prod.billing']],
+      ['epoch', ['prod.billing']],
+      ['job fails', []],
+    ] as const) {
+      await page.evaluate("document.getElementById('filter').focus(); document.getElementById('filter').select()")
+      await page.type(words)
+      const shown = "[...document.querySelectorAll('#rows tr:not([hidden])')].map((row) => row.dataset.role)"
+      expect(await page.evaluate(shown), words).toEqual(['bill', ...other])
+    }
+  })
+
+  test.each(['vacant', 'expired'] as const)('calls the standbys of a role that is %s unconfirmed', async (state) => {
+    const client = new FakeClient()
+    client.set('orders', { state })
+    const page = await open(`${(await start(client)).url}?role=orders`)
+    const doubt = "document.getElementById('role-queue-doubt').checkVisibility()"
+    await page.until(doubt)
+    expect(await page.evaluate(text('#rows .queue'))).toBe('unconfirmed:\nnode-b')
+    client.set('orders', { token: '7:1', term: 11 })
+    await page.until(`!${doubt} && ${text('#rows .queue')} === 'node-b'`)
+  })
+
+  test.each(['Kafka', 'Console'])(
+    'calls no lease live and no token confirmed from "%s unreachable" on',
+    async (what) => {
+      const client = new FakeClient()
+      client.set('orders', { leaseMs: 600_000, expiresInMs: 600_000 })
+      const { url, end } = await start(client)
+      const page = await open(`${url}?role=orders`)
+      await page.until(`/the lease is live.*the broker confirms/.test(${text('#role-facts')})`)
+      if (what === 'Kafka') client.outage = away
+      else await end()
+      const shown = `[${text('#role-facts')}, ${text('#rows tr')}, ${text('#outage')}]`
+      const [facts, row, outage] = (await page.until(
+        `${text('#connection')} === '${what} unreachable' && ${shown}`,
+      )) as string[]
+      expect(facts).toMatch(/^Stateunknown .*Holdernode-a.*7:0, not checked with the broker.*age not known/)
+      expect(row).toMatch(/^ordersunknownnode-a.*unconfirmed/)
+      expect(outage).not.toContain('roles()')
+      if (what === 'Console') return
+      client.outage = undefined
+      await page.until(`/the lease is live/.test(${text('#role-facts')}) && ${text('#rows .state')} === 'held'`)
+    },
+  )
+
+  test.each([
+    ['that the console only saw', []],
+    ['that the log had', [pastTerm({ holder: 'node-a', term: 10n, ending: 'succeeded', endedAt: 32_000n })]],
+  ])('keeps the end of a term %s after compaction', async (_, terms) => {
+    const client = new FakeClient()
+    client.set('orders', { state: 'expired' })
+    const page = await open(`${(await start(client)).url}?role=orders`)
+    const oldest = (label: string): string => text(`#role-terms tr:last-child [data-label=${label}]`)
+    await page.until(`${oldest('Ending')} === 'fell silent, lease expired'`)
+    /** Resolves with the oldest term when the page has read the log again. */
+    async function afterTerm(epoch: number, earlier: typeof terms): Promise<unknown> {
+      const [token, term] = [`7:${epoch}`, 10 + epoch]
+      const logged = pastTerm({ holder: `logged-${epoch}`, token: FencingToken.parse(token), term: BigInt(term) })
+      client.histories.set('orders', [...earlier, logged])
+      client.set('orders', { holder: 'node-b', token, term })
+      return await page.until(
+        `${text('#role-terms th')} === 'logged-${epoch}' && [${['Ending', 'From', 'Duration'].map(oldest)}]`,
+      )
+    }
+    const before = await afterTerm(1, terms)
+    expect(before).toContain('fell silent, then taken over')
+    expect(await afterTerm(2, [])).toEqual(before)
   })
 
   test("asks for a role's past again where it could not be read", async () => {
@@ -450,7 +535,7 @@ describeWithChromium('the page', () => {
     const page = await open(url)
     client.outage = away
     await page.until(`${text('#outage')}.startsWith('Stale since ')`)
-    expect(await page.evaluate(text('#outage'))).toContain(away.message)
+    expect(await page.evaluate(text('#outage'))).toContain(awayText)
     expect(await page.evaluate(text('#connection'))).toBe('Kafka unreachable')
     client.outage = undefined
     await page.until(isLive)
@@ -500,6 +585,24 @@ describeWithChromium('the page', () => {
     client.set('prod.lonely', { state: 'expired', roster: [] })
     await page.until(`${text('#announcer')} !== ''`)
     expect(await page.evaluate('window.said')).toEqual(['prod.lonely: the lease expired and nobody took over.'])
+  })
+
+  test('says nothing of a normal takeover, and corrects an error that it has said', async () => {
+    const client = variety()
+    const page = await open((await start(client)).url)
+    await page.until(`${rows} === 9`)
+    const stateIs = (state: string) => page.until(`${rowOf('prod.orders')}.cells[1].textContent === '${state}'`)
+    client.set('prod.orders', { state: 'expired' })
+    await stateIs('expired')
+    client.set('prod.orders', { holder: 'orders-2', token: '4242:9', term: 1310 })
+    await stateIs('held')
+    client.set('prod.lonely', { state: 'expired', roster: [] })
+    const first = 'prod.lonely: the lease expired and nobody took over.'
+    expect(await page.until(text('#announcer'))).toBe(first)
+    client.set('prod.lonely', { holder: 'late', token: '7:1', term: 11 })
+    expect(await page.until(`${text('#announcer')} !== '${first}' && ${text('#announcer')}`)).toBe(
+      'prod.lonely: the error has ended, and late leads.',
+    )
   })
 
   test.each([

@@ -10,7 +10,7 @@ import { nextLoopIteration, sleep } from '../../../src/base/runtime.js'
 import { mayCall } from '../../../src/cli/console/host-check.js'
 import { startConsole } from '../../../src/cli/console/server.js'
 import { ManualClock } from '../../../src/testing/clock.js'
-import { away, closed, FakeClient, pastTerm } from './fake-client.js'
+import { away, awayText, closed, FakeClient, pastTerm } from './fake-client.js'
 
 const hostile = '<img src=x onerror=alert(1)>'
 
@@ -209,10 +209,10 @@ describe('the console responds', () => {
     client.outage = away
     await runtime.advance(2_000)
     expect(await json(url, '/api/roles')).toMatchObject({
-      cluster: { ...(cluster as object), state: 'away', problem: away.message },
+      cluster: { ...(cluster as object), state: 'away', problem: awayText },
       roles: [{ role: 'orders' }],
     })
-    expect(await json(url, '/api/roles/orders')).toMatchObject({ history: { problem: away.message, terms: [{}] } })
+    expect(await json(url, '/api/roles/orders')).toMatchObject({ history: { problem: awayText, terms: [{}] } })
     client.outage = undefined
     expect(await json(url, '/api/roles')).toMatchObject({ cluster: { state: 'reachable' } })
   })
@@ -274,7 +274,7 @@ describe('the console responds', () => {
     expect(await probe()).toMatchObject({ state: 'away', problem: 'no answer for 4 s' })
     await runtime.advance(6_000)
     client.roles = list
-    expect(await probe()).toMatchObject({ state: 'away', problem: away.message })
+    expect(await probe()).toMatchObject({ state: 'away', problem: awayText })
     expect(await probe()).toMatchObject({ state: 'reachable' })
     await runtime.advance(60_000)
     expect(client.listed, 'nothing is asked while nobody probes').toBe(3)
@@ -557,7 +557,7 @@ describe('a stream', () => {
     await cluster('reachable')
     client.outage = away
     await runtime.advance(2_200)
-    expect((await cluster('away')).data.problem).toBe(away.message)
+    expect((await cluster('away')).data.problem).toBe(awayText)
     client.outage = undefined
     await runtime.advance(2_200)
     await cluster('reachable')

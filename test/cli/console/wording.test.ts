@@ -1,6 +1,7 @@
 /** The words of the console's page, which need no browser: endings of terms, and the command that removes a role. */
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
+import { problemText } from '../../../src/cli/console/problem-text.js'
 import { termsTable } from '../../../src/cli/output/status-text.js'
 import { pastTerm } from './fake-client.js'
 
@@ -8,6 +9,8 @@ const pageModule = (name: string) => import(new URL(`../../../src/cli/console/pa
 const { endingText }: { endingText: (term: object) => string } = await pageModule('text.js')
 const { remedyFor }: { remedyFor: (code: string, roles: string[]) => { command?: string } } =
   await pageModule('findings.js')
+const { setClusterWords }: { setClusterWords: (words: string[]) => void } = await pageModule('commands.js')
+setClusterWords(['--config', "/it's here"])
 
 test.each(['open', 'vacated', 'succeeded', 'unreadable'] as const)(
   'the page and mandate history have the same words for the ending %s',
@@ -26,7 +29,8 @@ test.skipIf(process.platform === 'win32').each(["it's $(echo x); `echo y` *", '-
   (role) => {
     const script = `mandate() { printf '[%s]' "$@"; }; ${remedyFor('expired', [role]).command}`
     const printed = execFileSync('bash', ['-c', script], { encoding: 'utf8' })
-    expect(printed).toBe(`[forget]${role.startsWith('-') ? '[--]' : ''}[${role}]`)
+    const flags = "[--config][/it's here]"
+    expect(printed).toBe(`[forget]${role.startsWith('-') ? `${flags}[--][${role}]` : `[${role}]${flags}`}`)
   },
 )
 
@@ -34,3 +38,10 @@ test('there is no command for several roles, or for a name that no argument can 
   expect(remedyFor('expired', ['a', 'b']).command).toBeUndefined()
   expect(remedyFor('expired', ['a\0b']).command).toBeUndefined()
 })
+
+test.each(['roles()', 'members()', "history('orders')", "runs('a) was not\nanswered')"])(
+  'a timeout of %j names no function',
+  (call) => {
+    expect(problemText(`${call} was not answered within 1500 ms: refused`)).toBe('no answer for 1.5 s: refused')
+  },
+)

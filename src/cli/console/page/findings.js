@@ -1,11 +1,12 @@
 /** What the page says of each finding, and what it advises. It changes no element of the page. */
-import { commandLine } from './text.js'
+import { commandLine } from './commands.js'
 
 /**
  * @typedef {object} Wording
  * @property {string} title The heading of a list of roles.
  * @property {string} words What the finding says of one role.
  * @property {string} remedy
+ * @property {string} [subcommand] What the remedy advises to run. It takes no operand.
  * @property {true} [mayBeRetired] A role that nobody will lead again has this finding for good.
  */
 
@@ -18,9 +19,9 @@ const wordings = {
     mayBeRetired: true,
   },
   'nobody-leads': {
-    title: 'Standbys waiting, but no leader',
-    words: 'standbys are waiting, but there is no leader',
-    remedy: 'Start the service if its standbys have died. If they run, see in their logs why none takes over.',
+    title: 'No leader, and standbys unconfirmed',
+    words: 'there is no leader, and the standbys may have died',
+    remedy: 'Start the service. If it runs, see in its log why it does not take over.',
     mayBeRetired: true,
   },
   superseded: {
@@ -64,7 +65,8 @@ const wordings = {
   'authority-unknown': {
     title: 'Token not confirmed by the broker',
     words: "the broker has not confirmed that the holder's token is the newest",
-    remedy: "If this lasts, check the brokers and the console's permissions with mandate doctor.",
+    remedy: "If this lasts, check the brokers and the console's permissions:",
+    subcommand: 'doctor',
   },
   'holder-waits': {
     title: 'Holder and standby share a member id',
@@ -86,7 +88,7 @@ export function wordingOf(code) {
   return wordings[code] ?? { title: code, words: code, remedy: '' }
 }
 
-/** @typedef {{ readonly advice: string, readonly command?: string }} Remedy */
+/** @typedef {{ readonly advice: string, readonly command?: string | undefined }} Remedy */
 
 /**
  * What to do about roles with this finding.
@@ -95,15 +97,15 @@ export function wordingOf(code) {
  * @returns {Remedy}
  */
 export function remedyFor(code, roles) {
-  const { remedy, mayBeRetired } = wordingOf(code)
-  if (!mayBeRetired) return { advice: remedy }
+  const { remedy, subcommand, mayBeRetired } = wordingOf(code)
+  if (!mayBeRetired) return { advice: remedy, command: subcommand && commandLine(subcommand) }
   if (roles.length > 1)
     return { advice: `${remedy} If nobody will lead a role again, its page has the command that removes it.` }
-  // No argument can hold a NUL. Bash drops it, so the command would remove another role.
-  if (roles.some((role) => role.includes('\0'))) return { advice: remedy }
+  const command = commandLine('forget', roles)
+  if (command === undefined) return { advice: remedy }
   return {
-    advice: `${remedy} If nobody will lead the role again, remove it with its checkpoint and job runs. Run this with the console's flags for brokers, topic and log-in:`,
-    command: commandLine('mandate forget', roles),
+    advice: `${remedy} If nobody will lead the role again, remove it with its checkpoint and job runs:`,
+    command,
   }
 }
 

@@ -1,4 +1,5 @@
 /** Turns the JSON of a fleet into the content of its page. It asks for nothing and changes no element that is shown. */
+import { commandLine } from './commands.js'
 import { deadMemberRemedy } from './findings.js'
 import {
   areAllDead,
@@ -13,8 +14,8 @@ import {
   unservedText,
   versionOf,
 } from './members.js'
-import { banner as listBanner, make } from './overview.js'
-import { clock, commandLine, linkToFleet, shownName, stateMeanings } from './text.js'
+import { banner as listBanner, make, remedyParts } from './overview.js'
+import { clock, linkToFleet, shownName, stateMeanings } from './text.js'
 
 /**
  * @typedef {import('./model.js').Member} Member
@@ -91,7 +92,7 @@ export function membersContent({ fleet, order }, { members: read, isUnserved }, 
       ...namingBanners('warning', 'Members whose lease renewal is late', fleet, idsOf('late'), lateAdvice),
       ...troubles,
       ...stuckBanners(fleet, members, queueOf),
-      ...stoppedBanners(members),
+      ...stoppedBanners(fleet, members),
       ...pausedList(fleet, members),
     ],
     summary: members.length === 0 ? 'The fleet has no member.' : sumsOf(members),
@@ -127,19 +128,22 @@ export function entitiesContent(query, { total, entities, next, partitions }, na
   const hint =
     named === undefined
       ? `Each entity belongs to one of ${partitions} partitions. Type its whole name to find it.`
-      : `An entity named ${shownName(named.entity)} belongs to the partition ${named.partition}${whose}.`
+      : `If an entity named ${shownName(named.entity)} exists, it belongs to the partition ${named.partition}${whose}.`
   // The server sorts by name, which puts the partition 10 before 2.
   const listed = [...entities].sort((a, b) => (a.partition ?? Number.MAX_VALUE) - (b.partition ?? Number.MAX_VALUE))
   if (named !== undefined && !isForeign) listed.unshift(named)
   const dead = listed.flatMap((entity) => (entity.state === 'expired' && !isStale ? (entity.owner ?? []) : []))
   return {
-    troubles: deadBanners(fleet, [...new Set(dead)]),
+    troubles: [
+      ...deadBanners(fleet, [...new Set(dead)]),
+      ...(named === undefined ? [] : [existencePart(fleet, named.entity)]),
+    ],
     summary: partitions === undefined ? `Entities and shards: ${shown}.` : `${count}${hint}`,
     columns: ['Entity', ...(partitions === undefined ? [] : ['Partition']), 'State', ...termColumns],
     rows: listed.map(({ entity, partition, state, ...term }) => [
       link(entity, { fleet, entity }),
       ...(partitions === undefined ? [] : [partition?.toString()]),
-      badge(isStale ? 'unknown' : state),
+      entity === named?.entity ? 'not looked up' : badge(isStale ? 'unknown' : state),
       ...termCells(fleet, term),
     ]),
     more: next === undefined ? [] : [link('Next page', { ...query, after: next })],
@@ -166,14 +170,17 @@ export function entityContent(
   queue,
   isStale,
 ) {
-  const it = partition === undefined || entity.startsWith('/') ? 'it' : `its partition ${partition}`
+  const isInPartition = partition !== undefined && !entity.startsWith('/')
+  const it = isInPartition ? `its partition ${partition}` : 'it'
+  const hasMessages = (stuck ?? paused) !== undefined
   const [owns, when] = isStale ? ['owned', ' at the last reading'] : ['owns', '']
   const isInDoubt = !isStale && state !== 'held' && state !== 'vacant'
   return {
     troubles: [
       ...(isInDoubt ? [banner('warning', `Its owner is ${state}: ${stateMeanings[state]}.`)] : []),
       ...(stuck === undefined ? [] : [stuckBanner(fleet, stuck, queue), queuePart(stuck, queue)]),
-      ...((stuck ?? paused) === undefined ? [] : [commandsPart(fleet, entity, paused)]),
+      ...(hasMessages ? [commandsPart(fleet, entity, paused)] : []),
+      ...(isInPartition && !hasMessages ? [existencePart(fleet, entity)] : []),
     ],
     summary:
       state === 'vacant'
@@ -238,15 +245,31 @@ function stuckBanners(fleet, members, queueOf) {
     element.append(link('Messages behind it', { fleet, entity: message.entity }))
     return element
   })
-  const more = `More stuck entities: ${(stuck - banners.length).toLocaleString()}. Use mandate fleet messages.`
-  return stuck > banners.length ? [...banners, banner('error', more)] : banners
+  const more = `More stuck entities: ${(stuck - banners.length).toLocaleString()}.`
+  const listing = offer('To list the most overdue:', 'messages', [fleet])
+  return stuck > banners.length ? [...banners, banner('error', more, ...listing)] : banners
 }
 
-/** @param {readonly Member[]} members */
-function stoppedBanners(members) {
+/**
+ * A subcommand of `mandate fleet` under its purpose, or nothing if it cannot be written.
+ * @param {string} advice
+ * @param {string} subcommand
+ * @param {readonly string[]} operands
+ * @param {string[]} flags
+ */
+function offer(advice, subcommand, operands, ...flags) {
+  const command = commandLine(`fleet ${subcommand}`, operands, ...flags)
+  return command === undefined ? [] : remedyParts({ advice, command })
+}
+
+/**
+ * @param {string} fleet
+ * @param {readonly Member[]} members
+ */
+function stoppedBanners(fleet, members) {
   const { stopped } = messagesIn(members)
-  const text = `Stopped messages: ${stopped.toLocaleString()}. They were already processed or discarded, and came back from a stale Kafka replica. List them with mandate fleet messages.`
-  return stopped > 0 ? [banner('error', text)] : []
+  const text = `Stopped messages: ${stopped.toLocaleString()}. They were already processed or discarded, and came back from a stale Kafka replica.`
+  return stopped > 0 ? [banner('error', text, ...offer('To list them:', 'messages', [fleet]))] : []
 }
 
 /**
@@ -260,16 +283,14 @@ function stuckBanner(fleet, message, queue) {
   const stored = queue && 'messages' in queue ? queue.messages.find((one) => one.id === id) : undefined
   const subject = [`The message ${messageName(id, method)} to `, link(entity, { fleet, entity })]
   if (message.error === heldError) {
-    /** @param {string} choice */
-    const release = (choice) => commandLine('mandate fleet retry', [fleet, entity], `--inner-calls ${choice}`)
+    /** @type {(advice: string, choice: string) => Node[]} */
+    const release = (advice, choice) => offer(advice, 'retry', [fleet, entity], '--inner-calls', choice)
     return banner(
       'error',
       ...subject,
       stored?.held === undefined ? ' is held.' : ` is held, because ${shownName(stored.held)}`,
-      make('span', 'Check the entities that it calls. If its changes there stand:', 'advice'),
-      make('code', release('keep')),
-      make('span', 'If they were undone:', 'advice'),
-      make('code', release('repeat')),
+      ...release('Check the entities that it calls. If its changes there stand:', 'keep'),
+      ...release('If they were undone:', 'repeat'),
       make('span', 'That command does not repeat a call with your own id within idMs.', 'advice'),
     )
   }
@@ -278,10 +299,8 @@ function stuckBanner(fleet, message, queue) {
     'error',
     ...subject,
     ` has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${shownName(reason && reason !== error ? `${error} (${reason})` : error)}`,
-    make('span', 'Correct the cause. To see the message, its error and its next attempt:', 'advice'),
-    make('code', commandLine('mandate fleet messages', [fleet, entity])),
-    make('span', 'To delete the message, which ends a repeating timer for good:', 'advice'),
-    make('code', commandLine('mandate fleet discard', [fleet, entity, id])),
+    ...offer('Correct the cause. To see the message, its error and its next attempt:', 'messages', [fleet, entity]),
+    ...offer('To delete the message, which ends a repeating timer for good:', 'discard', [fleet, entity, id]),
   )
 }
 
@@ -324,10 +343,18 @@ function commandsPart(fleet, entity, paused) {
     'To read its state and digest:': 'state',
     'To replace that state:': 'state --set FILE --digest DIGEST',
   }))
-    element.append(
-      make('span', advice, 'advice'),
-      make('code', commandLine(`mandate fleet ${command}`, [fleet, entity])),
-    )
+    element.append(...offer(advice, command, [fleet, entity]))
+  return element
+}
+
+/**
+ * Every name belongs to a partition, and only a read of that whole partition tells whether the entity exists.
+ * @param {string} fleet
+ * @param {string} entity
+ */
+function existencePart(fleet, entity) {
+  const element = make('div', 'Every name belongs to a partition, even a mistyped one.', 'banner')
+  element.append(...offer('To see whether this entity has a state:', 'state', [fleet, entity]))
   return element
 }
 

@@ -86,7 +86,7 @@ const problems = [
   },
   {
     title: 'Fleets with a message that came back from a stale replica',
-    advice: 'List these messages with mandate fleet messages. They were already processed or discarded.',
+    advice: "They were already processed or discarded. The fleet's page has the command that lists them.",
     severity: 'error',
     applies: (_, members) => messagesIn(members).stopped > 0,
   },

@@ -1,18 +1,23 @@
-/**
- * Starts the page. Shows the part that the address names and the state of the connection, and announces errors to
- * screen readers.
- */
-import { wordingOf } from './findings.js'
+/** Starts the page. Shows the part that the address names and the state of the connection. */
+import { Announcer } from './announcer.js'
+import { commandLine } from './commands.js'
 import { FleetPage } from './fleet-page.js'
 import { Fleets } from './fleets.js'
 import { Model } from './model.js'
-import { byId, Overview, setText } from './overview.js'
+import { byId, make, Overview, setText } from './overview.js'
+import { setChildren } from './patch.js'
 import { RolePage } from './role-page.js'
 import { clock, shownName } from './text.js'
 
-/** Errors are gathered for this long and announced together. */
-const announceAfterMs = 2_000
-const maxSaid = 3
+/** Whether the roles were last shown while no news could come. */
+let wasCutOff = false
+/** The query of the address that is shown. */
+let shownSearch = ''
+/**
+ * By the query of an address, the link by which the reader last left it.
+ * @type {Map<string, HTMLElement>}
+ */
+const followedLinks = new Map()
 
 const model = new Model({
   changed(roles) {
@@ -20,16 +25,20 @@ const model = new Model({
     overview.update(roles)
     rolePage.update(roles)
     fleetPage.leasesExpired(roles.filter((role) => model.roles.get(role)?.status.state === 'expired'))
-    announce(roles)
+    announcer.update(roles)
   },
   connectionChanged() {
     showConnection()
     fleets.update([])
     fleetPage.setCutOff(model.isCutOff)
-    overview.update([])
-    rolePage.update([])
+    const roles = wasCutOff === model.isCutOff ? [] : [...model.roles.keys()]
+    wasCutOff = model.isCutOff
+    overview.update(roles)
+    rolePage.update(roles)
+    announcer.update([])
   },
 })
+const announcer = new Announcer(model)
 const fleets = new Fleets(model)
 const overview = new Overview(model)
 const rolePage = new RolePage(model)
@@ -39,7 +48,7 @@ function showConnection() {
   const { cluster, lostAt } = model
   const connection = byId('connection')
   const outage = byId('outage')
-  const [state, words, trouble] =
+  const [state, words, trouble, subcommand] =
     lostAt !== undefined
       ? [
           'lost',
@@ -52,20 +61,23 @@ function showConnection() {
           ? [
               'away',
               'Kafka unreachable',
-              `Stale since ${clock(cluster.heardAt)}: the cluster does not answer (${cluster.problem ?? 'no response'}). Check the brokers with mandate doctor.`,
+              `Stale since ${clock(cluster.heardAt)}: the cluster does not answer (${cluster.problem ?? 'no response'}). Check the brokers:`,
+              'doctor',
             ]
           : cluster.state === 'no-topic'
             ? [
                 'waiting',
                 'Waiting for the topic',
-                `Kafka answers, but ${cluster.problem}. The first member of a role creates it, as does mandate init. Otherwise check the console's --topic.`,
+                `Kafka answers, but ${cluster.problem}. Check the console's --topic. The first member of a role creates the topic, and so does this:`,
+                'init',
               ]
             : ['live', 'Live', '']
   if (cluster?.name !== undefined) setText(byId('cluster'), cluster.name)
   showTitle()
   setText(connection, words ?? '')
   connection.dataset.state = state
-  setText(outage, trouble ?? '')
+  const command = subcommand && commandLine(subcommand)
+  setChildren(outage, [...(trouble ? [new Text(trouble)] : []), ...(command ? [make('code', command)] : [])])
   document.body.classList.toggle('stale', state === 'lost' || state === 'away')
 }
 
@@ -75,45 +87,9 @@ function showTitle() {
   document.title = `${subject} · ${byId('cluster').textContent || 'mandate'}`
 }
 
-/**
- * The errors that were last announced, by role.
- * @type {Map<string, string>}
- */
-const said = new Map()
-/** @type {Map<string, string>} */
-const toSay = new Map()
-/** @type {ReturnType<typeof setTimeout> | undefined} */
-let saying
-
-/**
- * Announces new errors alone: screen readers would otherwise read every change of the table.
- * @param {readonly string[]} roles
- */
-function announce(roles) {
-  for (const role of roles) {
-    const findings = model.roles.get(role)?.status.findings ?? []
-    const error = findings.find(({ severity }) => severity === 'error')
-    const words = error === undefined ? '' : wordingOf(error.code).words
-    if (words === (said.get(role) ?? '')) continue
-    said.set(role, words)
-    if (words === '') said.delete(role)
-    else if (model.isSettled) toSay.set(role, words)
-  }
-  if (toSay.size > 0 && saying === undefined) saying = setTimeout(say, announceAfterMs)
-}
-
-function say() {
-  saying = undefined
-  const sentences = [...toSay].map(([role, words]) => `${shownName(role)}: ${words}.`)
-  toSay.clear()
-  setText(
-    byId('announcer'),
-    sentences.length > maxSaid ? `${sentences.length} roles have errors.` : sentences.join(' '),
-  )
-}
-
 /** Shows the role or the fleet in the address, or the overview. */
 function route() {
+  shownSearch = location.search
   const query = new URLSearchParams(location.search)
   const role = query.get('role') ?? undefined
   const fleet = role === undefined ? (query.get('fleet') ?? undefined) : undefined
@@ -131,13 +107,24 @@ document.addEventListener('click', (event) => {
   const isPlain = event.button === 0 && !event.ctrlKey && !event.metaKey && !event.shiftKey && !event.altKey
   if (link === null || !isPlain || link.pathname !== '/' || link.hash !== '') return
   event.preventDefault()
+  followedLinks.set(location.search, link)
   history.pushState(undefined, '', link.href)
   route()
   scrollTo(0, 0)
-  const title = byId('fleet').hidden ? 'role-title' : 'fleet-title'
-  byId(location.search === '' ? 'content' : title).focus()
+  startOfPage().focus()
 })
-addEventListener('popstate', route)
+addEventListener('popstate', () => {
+  // A link within the page has only changed the fragment, and the browser moves the focus for that.
+  if (location.search === shownSearch && location.hash !== '') return
+  route()
+  startOfPage().focus({ preventScroll: true })
+  // A link that is gone or hidden takes no focus.
+  followedLinks.get(location.search)?.focus({ preventScroll: true })
+})
+
+function startOfPage() {
+  return byId(byId('role').hidden ? (byId('fleet').hidden ? 'content' : 'fleet-title') : 'role-title')
+}
 
 showConnection()
 route()

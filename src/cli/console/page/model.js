@@ -7,6 +7,7 @@
  *
  * It changes no element of the page. Its listener does that.
  */
+import { setClusterWords } from './commands.js'
 
 /**
  * @typedef {{ readonly code: string, readonly severity: 'error' | 'warning' | 'info' }} Finding
@@ -63,7 +64,7 @@
  *   readonly authority: string,
  *   readonly coordinatorToken?: string,
  *   readonly lease?: { readonly grantedAt: string, readonly deadline: string, readonly expiresInMs?: number },
- *   readonly roster: readonly { readonly memberId: string, readonly rank: number }[],
+ *   readonly roster: readonly { readonly memberId: string, readonly rank: number, readonly isUnconfirmed?: true }[],
  *   readonly observedAt: number,
  *   readonly changedAt?: number,
  *   readonly findings: readonly Finding[],
@@ -112,6 +113,24 @@ export class Model {
   /** Whether no news can come, because the console or Kafka is unreachable. */
   get isCutOff() {
     return this.lostAt !== undefined || this.cluster?.state === 'away'
+  }
+  /**
+   * The role for people. While no news can come, nobody can say that its lease is live or its token the newest.
+   * @param {string} role
+   * @returns {Known | undefined}
+   */
+  shown(role) {
+    const known = this.roles.get(role)
+    if (known === undefined || !this.isCutOff) return known
+    const { lease, roster } = known.status
+    const status = {
+      ...known.status,
+      ...(lease && { lease: { grantedAt: lease.grantedAt, deadline: lease.deadline } }),
+      state: 'unknown',
+      authority: 'unknown',
+      roster: roster.map((member) => ({ ...member, isUnconfirmed: /** @type {const} */ (true) })),
+    }
+    return { ...known, status }
   }
   /**
    * Up to when the status is known to be true, in ms since 1970; undefined while it is kept up to date.
@@ -170,7 +189,8 @@ export class Model {
         take(JSON.parse(event.data))
       })
     }
-    on('begin', () => {
+    on('begin', ({ clusterWords }) => {
+      setClusterWords(clusterWords)
       this.#received = new Set()
       this.lostAt = undefined
       this.#listener.connectionChanged()
@@ -247,13 +267,27 @@ export function shownState({ state, authority, findings }) {
 }
 
 /** @param {RoleStatus} status */
+export function hasUnconfirmedStandbys({ roster }) {
+  return roster.some(({ isUnconfirmed }) => isUnconfirmed)
+}
+
+/** @param {RoleStatus} status */
 export function hasManyTerms({ recentTerms = 0 }) {
   return recentTerms > maxCalmTerms
 }
 
 /**
- * The findings for people, worst first, with the page's own warning of many terms. An error stands alone, because the
- * role's work is then not done, and the other findings are its effects or describe a past leader.
+ * The role's findings, with the page's own warning of many terms.
+ * @param {RoleStatus} status
+ * @returns {readonly Finding[]}
+ */
+export function allFindings(status) {
+  return hasManyTerms(status) ? [{ code: 'many-terms', severity: 'warning' }, ...status.findings] : status.findings
+}
+
+/**
+ * The findings for banners, worst first. An error stands alone, because the role's work is then not done, and the other
+ * findings are its effects or describe a past leader.
  * @param {RoleStatus} status
  * @returns {readonly Finding[]}
  */
@@ -262,8 +296,7 @@ export function shownFindings(status) {
   // `forget` removes only a role that nobody leads, so only that banner has its command.
   if (error?.code.startsWith('job-') && status.state === 'vacant' && status.roster.length === 0)
     return [{ ...error, code: 'job-unled' }]
-  if (error !== undefined) return [error]
-  return hasManyTerms(status) ? [{ code: 'many-terms', severity: 'warning' }, ...status.findings] : status.findings
+  return error === undefined ? allFindings(status) : [error]
 }
 
 /**

@@ -5,7 +5,15 @@
  * alone, so that a thousand roles cost no more than one screen of them. Names are set as text and never as HTML.
  */
 import { remedyFor, wordingOf } from './findings.js'
-import { hasManyTerms, leaseLeft, leaseLength, shownFindings, shownState } from './model.js'
+import {
+  allFindings,
+  hasManyTerms,
+  hasUnconfirmedStandbys,
+  leaseLeft,
+  leaseLength,
+  shownFindings,
+  shownState,
+} from './model.js'
 import { patchText, setChildren } from './patch.js'
 import { ago, clock, duration, linkTo, shownName } from './text.js'
 
@@ -119,7 +127,7 @@ export class Overview {
     /** @type {string[]} */
     const added = []
     for (const role of roles) {
-      const known = this.#model.roles.get(role)
+      const known = this.#model.shown(role)
       const row = this.#rows.get(role)
       if (known === undefined || known.status.fleet !== undefined) this.#remove(role)
       else if (row === undefined) added.push(role)
@@ -134,7 +142,7 @@ export class Overview {
   tick() {
     if (document.hidden || byId('overview').hidden) return
     for (const role of this.#inSight) {
-      const known = this.#model.roles.get(role)
+      const known = this.#model.shown(role)
       const row = this.#rows.get(role)
       if (known !== undefined && row !== undefined) this.#showTime(row, known)
     }
@@ -144,7 +152,7 @@ export class Overview {
   #add(roles) {
     this.#order = [...this.#order, ...roles].sort((a, b) => (a < b ? -1 : 1))
     for (const role of roles) {
-      const known = this.#model.roles.get(role)
+      const known = this.#model.shown(role)
       if (known === undefined) continue
       const row = makeRow(role)
       this.#rows.set(role, row)
@@ -191,11 +199,12 @@ export class Overview {
     row.element.classList.toggle('restless', hasManyTerms(known.status))
     setText(row.recent, String(recentTerms ?? '–'))
     setText(row.token, token ?? '–')
-    setText(row.queue, queueText(members))
-    row.queue.title = roster.length > maxNamesInQueue ? `${roster.length} members wait` : ''
+    const doubt = hasUnconfirmedStandbys(known.status) ? 'unconfirmed:\n' : ''
+    setText(row.queue, doubt + queueText(members))
+    row.queue.title = roster.length > maxNamesInQueue ? `${roster.length} members are in the queue` : ''
     this.#showTime(row, known)
-    const titles = findings.map(({ code }) => wordingOf(code).title)
-    row.words = [role, holder ?? '', state, ...members, ...titles].join('\n').toLowerCase()
+    const titles = [...findings, ...allFindings(known.status)].map(({ code }) => wordingOf(code).title)
+    row.words = [role, holder ?? '', state, doubt, ...members, ...titles].join('\n').toLowerCase()
     this.#hide(row)
     const [worst] = findings
     for (const [code, those] of this.#findings) if (code !== worst?.code) those.delete(role)
@@ -238,7 +247,9 @@ export class Overview {
   #banners() {
     const found = [...this.#findings].filter(([, roles]) => roles.size > 0)
     found.sort(([a], [b]) => rankOf(a) - rankOf(b))
-    const shown = JSON.stringify(found.map(([code, roles]) => [code, roles.size, ...[...roles].slice(0, 99)]))
+    const shown = JSON.stringify(
+      found.map(([code, roles]) => [code, roles.size, [...roles].slice(0, 99), remedyFor(code, [...roles])]),
+    )
     if (shown === this.#bannersShown) return
     this.#bannersShown = shown
     const banners = found.map(([code, roles]) => {

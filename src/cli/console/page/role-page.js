@@ -3,7 +3,7 @@
  * each change of the role.
  */
 import { deadMemberRemedy, remedyFor, wordingOf } from './findings.js'
-import { shownFindings, shownState } from './model.js'
+import { hasUnconfirmedStandbys, shownFindings, shownState } from './model.js'
 import { byId, cell, make, remedyParts, setText, showLease } from './overview.js'
 import { setChildren } from './patch.js'
 import { showRuns } from './runs.js'
@@ -78,10 +78,11 @@ export class RolePage {
   }
 
   #render() {
-    const known = this.#role === undefined ? undefined : this.#model.roles.get(this.#role)
+    const known = this.#model.shown(this.#role ?? '')
+    const heard = this.#model.roles.get(this.#role ?? '')
     byId('role-missing').hidden = known !== undefined || !this.#model.isSettled || !this.#hasAsked
     for (const part of ['role-summary', 'role-body']) byId(part).hidden = known === undefined
-    if (known === undefined) {
+    if (known === undefined || heard === undefined) {
       // If the role comes back, it may have another past.
       if (this.#factsFor !== '') this.#history = undefined
       this.#factsFor = ''
@@ -101,8 +102,9 @@ export class RolePage {
     const members = roster.map(({ memberId }) => make('li', shownName(memberId)))
     setChildren(byId('role-queue'), members)
     byId('role-queue-empty').hidden = members.length > 0
+    byId('role-queue-doubt').hidden = !hasUnconfirmedStandbys(known.status)
     // `changedAt` dates the last status that Kafka gave, and not what the console makes of it.
-    const sinceAt = state === 'unknown' ? this.#model.staleSince(known.status) : changedAt
+    const sinceAt = state === 'unknown' ? this.#model.staleSince(heard.status) : changedAt
     const since = sinceAt === undefined || state === 'fenced' || state === 'failing' ? '' : `, since ${clock(sinceAt)}`
     const length = lease === undefined ? 0 : Number(lease.deadline) - Number(lease.grantedAt)
     const left = make('span', '', 'lease')
@@ -155,9 +157,10 @@ export class RolePage {
       terms.unshift({ holder, token, term, termExact, beganAt, beganExact: true, ending: 'open' })
     const firstEnded = state === 'vacant' ? 0 : 1
     const knownUntil = this.#model.staleSince(status)
-    return terms.map((one, index) =>
-      one.ending === 'open' && index >= firstEnded ? { ...one, ending: 'unread' } : { ...one, knownUntil },
-    )
+    return terms.map((one, index) => {
+      const isOvertaken = (one.ending === 'open' && index >= firstEnded) || (one.ending === 'expired' && index > 0)
+      return isOvertaken ? { ...one, ending: 'unread' } : { ...one, knownUntil }
+    })
   }
 
   #tick() {
@@ -219,7 +222,7 @@ async function historyOf(role) {
 const authorityWords = {
   current: 'which the broker confirms as the newest',
   superseded: 'which the broker has fenced',
-  unknown: 'not checked with the broker yet',
+  unknown: 'not checked with the broker',
 }
 
 /**

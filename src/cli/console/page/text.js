@@ -71,7 +71,7 @@ export function clock(ms) {
 }
 
 /** Control characters, line separators, and format characters, which are invisible or change the direction of text. */
-const unseen = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu
+export const unseen = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu
 
 /**
  * A name or an error's text, with a line break as ↵ and other control characters as escapes. It is in quotes if it
@@ -83,34 +83,6 @@ export function shownName(name) {
     .replace(/\r?\n/g, '↵')
     .replace(unseen, (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`)
   return text.trim() === text ? text : `"${text}"`
-}
-
-/**
- * A command line to paste into a shell.
- * @param {string} command
- * @param {readonly string[]} operands
- * @param {string[]} flags
- */
-export function commandLine(command, operands, ...flags) {
-  const quoted = operands.map(shellWord)
-  const rest = operands.some((one) => one.startsWith('-')) ? [...flags, '--', ...quoted] : [...quoted, ...flags]
-  return [command, ...rest].join(' ')
-}
-
-/**
- * Quotes as `src/base/shell-word.ts` does, which explains the rules. The page is not compiled, so it cannot import
- * that file.
- * @param {string} text
- */
-function shellWord(text) {
-  if (/^[\w.,:/-]+$/.test(text)) return text
-  const quoted = (/** @type {string} */ part) => `'${part.replaceAll("'", `'\\''`)}'`
-  if (text.search(unseen) < 0) return quoted(text)
-  const octal = (/** @type {string} */ character) =>
-    [...new TextEncoder().encode(character)].map((byte) => `\\0${byte.toString(8).padStart(3, '0')}`).join('')
-  const body = text.replace(/\n+$/, '')
-  const end = text.slice(body.length)
-  return `"$(printf %b ${quoted(body.replace(/[\\!]/g, octal).replace(unseen, octal))})"${end && quoted(end)}`
 }
 
 /**
