@@ -19,12 +19,11 @@ export function clusterWords(
   const { settings } = gatherSettings(flags, { KAFKA_BROKERS, KAFKA_BOOTSTRAP_SERVERS }, systemFiles)
   const protocol = listOf(settings.get('brokers')?.value ?? '')?.protocol
   const module = modulePathOf(flags, environment)
+  // A module may export a client or a function, and the session then has a description in place of addresses.
+  const areAddresses = listOf(brokers.join())?.brokers.join() === brokers.join()
+  const addresses = brokers.map((one) => (protocol === undefined ? one : `${protocol}://${one}`))
   const values = {
-    // A module may export a client or a function, and the session then has a description in place of addresses.
-    '--brokers':
-      listOf(brokers.join())?.brokers.join() === brokers.join()
-        ? brokers.map((one) => (protocol ? `${protocol}://${one}` : one)).join()
-        : undefined,
+    '--brokers': areAddresses ? addresses.join() : undefined,
     '--config': flags.config && resolve(flags.config),
     '--kafka-module': module && resolve(module),
     '--topic': flags.topic,

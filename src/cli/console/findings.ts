@@ -14,6 +14,8 @@ import type { PastRun } from '../../index.js'
  * - `unreadable`: the lease cannot be decoded.
  * - `job-fails`: a run of the job has failed, and none has succeeded since.
  * - `job-interrupted`: the job's runs are cut off again and again, as when they crash their process.
+ * - `job-paused`: an operator has paused the job, and its leader has confirmed that.
+ * - `pause-unconfirmed`: a pause is ordered, but runs may still begin.
  * - `no-standby`: somebody leads and nobody waits.
  * - `authority-unknown`: neither log nor coordinator could tell whether the holder's token is the newest.
  * - `holder-waits`: the holder's name stands in the queue too.
@@ -26,6 +28,8 @@ export type RoleFindingCode =
   | 'unreadable'
   | 'job-fails'
   | 'job-interrupted'
+  | 'job-paused'
+  | 'pause-unconfirmed'
   | 'no-standby'
   | 'authority-unknown'
   | 'holder-waits'
@@ -46,13 +50,18 @@ const lastEpochs = 30_000
 /** A rolling deploy may cut off a run on each of two replicas. */
 const maxCalmInterruptions = 2
 
-/** The problem of a job with these runs, which are newest first. */
+/**
+ * The finding of a job with these runs, which are newest first. A paused job has no error, because no run would end it.
+ */
 export function jobFindingOf(runs: readonly PastRun[]): RoleFinding | undefined {
+  const paused = runs[0]?.paused
+  if (paused === 'confirmed') return { code: 'job-paused', severity: 'info' }
   const lastDone = runs.findIndex(({ outcome }) => outcome === 'done')
   const since = (lastDone < 0 ? runs : runs.slice(0, lastDone)).map(({ outcome }) => outcome)
   if (since.includes('failed')) return { code: 'job-fails', severity: 'error' }
   const interruptions = since.filter((outcome) => outcome === 'interrupted').length
-  return interruptions > maxCalmInterruptions ? { code: 'job-interrupted', severity: 'error' } : undefined
+  if (interruptions > maxCalmInterruptions) return { code: 'job-interrupted', severity: 'error' }
+  return paused && { code: 'pause-unconfirmed', severity: 'info' }
 }
 
 export interface FindingContext {

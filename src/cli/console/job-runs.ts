@@ -1,6 +1,6 @@
 /**
- * Reads the runs of all jobs at each poll, and tells the registry which jobs fail. It keeps the runs, so that they can
- * be shown while Kafka is away.
+ * Reads the runs of all jobs at each poll, and tells the registry which jobs fail or are paused. It keeps the runs,
+ * so that they can be shown while Kafka is away.
  */
 import { isCoordinationError } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'

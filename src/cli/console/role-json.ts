@@ -8,6 +8,8 @@ import type { FleetRegistry } from './fleet-registry.js'
 import type { RoleView } from './role-registry.js'
 import { heardMember, isLongExpired } from './silence.js'
 
+const severities = ['error', 'warning', 'info']
+
 /** The JSON fields of a role at monotonic instant `now`. A role that was forgotten has its name and `isGone`. */
 export function roleJson(role: string, view: RoleView | undefined, fleets: FleetRegistry, now: number): object {
   if (view === undefined) return { role, isGone: true }
@@ -16,8 +18,9 @@ export function roleJson(role: string, view: RoleView | undefined, fleets: Fleet
   const ofStatus = isExpired
     ? findingsOf({ ...status, state: 'expired' }, { wasAsked: false, unchangedMs: 0 })
     : view.findings
-  const errors = ofStatus.filter(({ severity }) => severity === 'error').length
-  const findings = view.jobFinding === undefined ? ofStatus : ofStatus.toSpliced(errors, 0, view.jobFinding)
+  const findings = [...ofStatus, ...(view.jobFinding ? [view.jobFinding] : [])].sort(
+    (a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity),
+  )
   const { lease, leader: _, ...fields } = status.toJSON()
   const { expiresInMs, ...times } = lease ?? {}
   const left =

@@ -3,7 +3,8 @@
  * terms that were seen.
  *
  * The observer fills it. It keeps 100 terms a role. A role that is gone from the topic stays for an hour, because its
- * service may come back, and for as long as its job fails. One that `forget` has removed goes with the next list.
+ * service may come back, and for as long as its job fails or is paused. One that `forget` has removed goes with the
+ * next list.
  */
 import type { Runtime } from '../../base/runtime.js'
 import type { PastTerm, TermEnding } from '../../election/history.js'
@@ -21,7 +22,7 @@ export interface RoleView {
   /** When the console last saw holder, state or term change, in ms since 1970; undefined if it saw no change. */
   readonly changedAt: number | undefined
   readonly findings: readonly RoleFinding[]
-  /** The problem that the role's runs show. */
+  /** The problem or the pause that the role's runs show. */
   readonly jobFinding?: RoleFinding | undefined
   /** The cluster has not responded since the lease in `status` expired, so nobody can say who holds the role. */
   readonly isOutdated: boolean

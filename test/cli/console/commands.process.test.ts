@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
-import { CoordinationClient } from '../../../src/index.js'
+import { CoordinationClient, type DueRun } from '../../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
 import { silentLogger } from '../../support/logger.js'
 import { bareEnvironment, endRunningAfterEach, mandate, program, startMandate } from '../mandate.js'
@@ -76,6 +76,33 @@ describeWithChromium('the commands of the console', () => {
     expect(JSON.parse(await described('ndjson')).roster).toMatchObject([{ memberId: 'standby', isUnconfirmed: true }])
     expect(await paste(page, 'mandate forget')).toMatchObject({ code: 0, output: expect.stringContaining('Removed') })
     await page.until(`${texts('#rows tr')}.length === 0`)
+  }, 120_000)
+
+  test('repeat the failed run of a paused job, and resume the job', async () => {
+    const { clientOf, open } = await setUp()
+    const { client } = clientOf('pod')
+    const dueTimes: number[] = []
+    const job = async (_: unknown, { dueAt }: DueRun): Promise<void> => {
+      const cause = Object.assign(new Error('private'), { code: 'ECONNREFUSED' })
+      if (dueTimes.push(dueAt) === 1) throw new TypeError('private', { cause })
+    }
+    // The job is due once a day, so only orders make it run.
+    const cron = `0 ${(new Date().getUTCHours() + 12) % 24} * * *`
+    client.schedule(odd, cron, job, { timeZone: 'UTC' }).catch(() => undefined)
+    const page = await open({ role: odd })
+    await page.until(`${texts('#runs-note')}[0].startsWith('Next due')`)
+    await client.trigger(odd)
+    await page.until(`${texts('#role-facts .state')}[0] === 'failing' && ${texts('#runs code')}.length === 1`)
+    expect(await page.evaluate(texts('#runs .failure'))).toEqual(['TypeError, caused by Error (ECONNREFUSED)'])
+    if (process.env.SCREENSHOTS) await page.screenshot(`${process.env.SCREENSHOTS}/failed-job.png`)
+    await client.pause(odd)
+    await page.until(`${texts('#role-facts .state')}[0] === 'paused' && ${texts('#runs code')}.length === 2`)
+    if (process.env.SCREENSHOTS) await page.screenshot(`${process.env.SCREENSHOTS}/paused-job.png`)
+    expect(await paste(page, 'mandate trigger')).toMatchObject({ code: 0 })
+    await page.until(`${texts('#runs [data-label=Outcome]')}[0].startsWith('done, attempt 2, by hand')`)
+    expect(dueTimes).toEqual([dueTimes[0], dueTimes[0]])
+    expect(await paste(page, 'mandate resume')).toMatchObject({ code: 0 })
+    await page.until(`${texts('#role-facts .state')}[0] === 'held' && ${texts('#runs code')}.length === 0`)
   }, 120_000)
 
   test('list, retry and discard a stuck message, and tell a mistyped entity', async () => {

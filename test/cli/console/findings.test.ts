@@ -34,6 +34,20 @@ describe('the findings of a role', () => {
   })
 })
 
+test.each([
+  ['confirmed', 'failed', { code: 'job-paused', severity: 'info' }],
+  ['unconfirmed', 'done', { code: 'pause-unconfirmed', severity: 'info' }],
+  ['unconfirmed', 'failed', { code: 'job-fails', severity: 'error' }],
+] as const)('a job whose pause is %s and whose last run is %s has %j', (paused, outcome, finding) => {
+  const run = { dueAt: 0, attempt: 1 }
+  expect(
+    jobFindingOf([
+      { ...run, outcome: 'due', paused },
+      { ...run, outcome },
+    ]),
+  ).toEqual(finding)
+})
+
 test.each<readonly [readonly PastRun['outcome'][], string | undefined]>([
   [[], undefined],
   [['failed'], 'job-fails'],

@@ -312,6 +312,74 @@ describeWithChromium('the page', () => {
     ])
   })
 
+  const inUtc = (ms: number): string => new Date(ms).toISOString()
+  const failedRuns = [
+    {
+      dueAt: 5_000,
+      attempt: 1,
+      outcome: 'failed',
+      failure: { errors: [{ name: 'TypeError' }, { name: 'Error', code: 'EPIPE' }], text: `${hostile}\n\u202e` },
+    },
+    { dueAt: 1_000, attempt: 2, outcome: 'done', triggerId: hostile },
+    { dueAt: 4_000, attempt: 5, outcome: 'failed', failure: { errors: [], interruptions: 5 } },
+    { dueAt: 3_000, lastDueAt: 3_500, attempt: 1, outcome: 'skipped', reason: 'paused' },
+    { dueAt: 2_001, attempt: 1, outcome: 'failed', failure: { errors: [], signal: 'SIGKILL' } },
+    { dueAt: 1_000, attempt: 1, outcome: 'failed', failure: { errors: [], exitCode: 3 } },
+  ]
+
+  test('says why runs have failed and when a retry begins, and offers to repeat those that are left', async () => {
+    const runs = [{ dueAt: 5_000, attempt: 2, outcome: 'due', retryAt: 86_400_000 }, ...failedRuns]
+    const { url } = await start(variety(), undefined, {
+      runsOf: async () => ({ runs }),
+      clusterWords: ['--topic', 't'],
+    })
+    const page = await open(`${url}?role=prod.orders`, phone)
+    await page.until(text('#runs-rows code'))
+    const outcomes =
+      "[...document.querySelectorAll('#runs [data-label=Outcome]')].map((one) => [...one.childNodes].map((part) => part.textContent))"
+    const repeat = (dueAt: number) => ['To repeat it:', `mandate trigger prod.orders --due ${inUtc(dueAt)} --topic t`]
+    expect(await page.evaluate(outcomes)).toEqual([
+      ['failed', `TypeError, caused by Error (EPIPE): ${hostile}↵\\u{202e}`, ...repeat(5_000)],
+      [`done, attempt 2, by hand (id ${hostile})`],
+      ['failed, attempt 5', 'given up after 5 attempts without an end', ...repeat(4_000)],
+      ['skipped: the job was paused'],
+      ['failed', 'killed by SIGKILL', ...repeat(2_001)],
+      ['failed', 'exit code 3'],
+    ])
+    const [retry, due] = (await page.evaluate(
+      "import('/text.js').then(({ clock }) => [clock(86400000), clock(5000)])",
+    )) as string[]
+    expect(await page.evaluate(text('#runs-note'))).toBe(
+      `Next, at ${retry}: attempt 2 of the run that was due at ${due}.`,
+    )
+    expect(await page.evaluate('[document.images.length, document.documentElement.scrollWidth]')).toEqual([0, 375])
+    runs.shift()
+    await page.until(`${text('#runs-note')}.startsWith('No leader has a schedule')`)
+    expect(await page.evaluate(text('#runs code')), 'nobody would take the order').toBeUndefined()
+  })
+
+  test.each(['light', 'dark'] as const)(
+    'shows a paused job without an alarm, and satisfies axe-core: %s',
+    async (scheme) => {
+      const client = new FakeClient()
+      client.set('bill')
+      const runs = [{ dueAt: 6_000, attempt: 1, outcome: 'due', paused: 'confirmed', pausedAt: 5_500 }, ...failedRuns]
+      const source = { runsOf: async () => ({ runs }), recordedRuns: async () => new Map([['bill', runs]]) }
+      const page = await open(`${(await start(client, undefined, source)).url}?role=bill`, { scheme })
+      await page.until(
+        `${text('#role-facts .state')} === 'paused' && ${text('#runs-note code')} === 'mandate resume bill'`,
+      )
+      expect(await page.evaluate(text('#runs-note'))).toMatch(/^Paused since /)
+      expect(await page.evaluate(text('#findings'))).toMatch(/^Job is paused: bill\./)
+      expect(
+        await page.evaluate("[...document.querySelectorAll('.banner')].map((one) => one.dataset.severity)"),
+      ).toEqual(['info', 'info'])
+      await page.evaluate(readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8'))
+      expect(await page.evaluate('axe.run().then(({ violations }) => violations.map(({ id }) => id))')).toEqual([])
+      expect(page.complaints).toEqual([])
+    },
+  )
+
   test("keeps the selection on a role's page, and the focus in a banner, while they change", async () => {
     const client = variety()
     const runs = [{ dueAt: 1_000, attempt: 1, outcome: 'done', memberId: 'runner' }]

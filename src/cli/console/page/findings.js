@@ -39,7 +39,7 @@ const wordings = {
   'job-fails': {
     title: 'Job fails',
     words: 'a run of the job has failed, and none has succeeded since',
-    remedy: "The service's log has the error. The next successful run ends this.",
+    remedy: "Its runs say why, and the service's log has the whole error. The next successful run ends this.",
   },
   'job-interrupted': {
     title: 'Job is interrupted again and again',
@@ -51,6 +51,16 @@ const wordings = {
     words: 'the last run of the job did not succeed, and nobody leads it now',
     remedy: "The service's log has the cause. The next successful run ends this.",
     mayBeRetired: true,
+  },
+  'job-paused': {
+    title: 'Job is paused',
+    words: 'the job is paused',
+    remedy: 'Its due times are skipped until it is resumed.',
+  },
+  'pause-unconfirmed': {
+    title: 'Pause is ordered, but not confirmed',
+    words: 'a pause is ordered, but no leader has confirmed it',
+    remedy: 'Runs may still begin. A leader confirms between two runs, unless it runs version 2.0.',
   },
   'many-terms': {
     title: 'Leader changes often',

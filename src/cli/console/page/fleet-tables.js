@@ -14,7 +14,7 @@ import {
   unservedText,
   versionOf,
 } from './members.js'
-import { banner as listBanner, make, remedyParts } from './overview.js'
+import { banner as listBanner, make, offer } from './overview.js'
 import { clock, linkToFleet, shownName, stateMeanings } from './text.js'
 
 /**
@@ -246,7 +246,7 @@ function stuckBanners(fleet, members, queueOf) {
     return element
   })
   const more = `More stuck entities: ${(stuck - banners.length).toLocaleString()}.`
-  const listing = offer('To list the most overdue:', 'messages', [fleet])
+  const listing = fleetCommand('To list the most overdue:', 'messages', [fleet])
   return stuck > banners.length ? [...banners, banner('error', more, ...listing)] : banners
 }
 
@@ -257,9 +257,8 @@ function stuckBanners(fleet, members, queueOf) {
  * @param {readonly string[]} operands
  * @param {string[]} flags
  */
-function offer(advice, subcommand, operands, ...flags) {
-  const command = commandLine(`fleet ${subcommand}`, operands, ...flags)
-  return command === undefined ? [] : remedyParts({ advice, command })
+function fleetCommand(advice, subcommand, operands, ...flags) {
+  return offer(advice, commandLine(`fleet ${subcommand}`, operands, ...flags))
 }
 
 /**
@@ -269,7 +268,7 @@ function offer(advice, subcommand, operands, ...flags) {
 function stoppedBanners(fleet, members) {
   const { stopped } = messagesIn(members)
   const text = `Stopped messages: ${stopped.toLocaleString()}. They were already processed or discarded, and came back from a stale Kafka replica.`
-  return stopped > 0 ? [banner('error', text, ...offer('To list them:', 'messages', [fleet]))] : []
+  return stopped > 0 ? [banner('error', text, ...fleetCommand('To list them:', 'messages', [fleet]))] : []
 }
 
 /**
@@ -284,7 +283,7 @@ function stuckBanner(fleet, message, queue) {
   const subject = [`The message ${messageName(id, method)} to `, link(entity, { fleet, entity })]
   if (message.error === heldError) {
     /** @type {(advice: string, choice: string) => Node[]} */
-    const release = (advice, choice) => offer(advice, 'retry', [fleet, entity], '--inner-calls', choice)
+    const release = (advice, choice) => fleetCommand(advice, 'retry', [fleet, entity], '--inner-calls', choice)
     return banner(
       'error',
       ...subject,
@@ -299,8 +298,11 @@ function stuckBanner(fleet, message, queue) {
     'error',
     ...subject,
     ` has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${shownName(reason && reason !== error ? `${error} (${reason})` : error)}`,
-    ...offer('Correct the cause. To see the message, its error and its next attempt:', 'messages', [fleet, entity]),
-    ...offer('To delete the message, which ends a repeating timer for good:', 'discard', [fleet, entity, id]),
+    ...fleetCommand('Correct the cause. To see the message, its error and its next attempt:', 'messages', [
+      fleet,
+      entity,
+    ]),
+    ...fleetCommand('To delete the message, which ends a repeating timer for good:', 'discard', [fleet, entity, id]),
   )
 }
 
@@ -343,7 +345,7 @@ function commandsPart(fleet, entity, paused) {
     'To read its state and digest:': 'state',
     'To replace that state:': 'state --set FILE --digest DIGEST',
   }))
-    element.append(...offer(advice, command, [fleet, entity]))
+    element.append(...fleetCommand(advice, command, [fleet, entity]))
   return element
 }
 
@@ -354,7 +356,7 @@ function commandsPart(fleet, entity, paused) {
  */
 function existencePart(fleet, entity) {
   const element = make('div', 'Every name belongs to a partition, even a mistyped one.', 'banner')
-  element.append(...offer('To see whether this entity has a state:', 'state', [fleet, entity]))
+  element.append(...fleetCommand('To see whether this entity has a state:', 'state', [fleet, entity]))
   return element
 }
 

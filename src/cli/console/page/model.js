@@ -263,6 +263,7 @@ export function leaseLeft({ status, receivedAt }) {
 export function shownState({ state, authority, findings }) {
   if (state !== 'held' && state !== 'unproven') return state
   if (authority === 'superseded') return 'fenced'
+  if (findings.some(({ code }) => code === 'job-paused')) return 'paused'
   return findings.some(({ code }) => code.startsWith('job-')) ? 'failing' : state
 }
 

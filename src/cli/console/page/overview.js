@@ -311,6 +311,15 @@ export function remedyParts({ advice, command }) {
 }
 
 /**
+ * A command under its purpose, or nothing without a command.
+ * @param {string} advice
+ * @param {string | undefined} command
+ */
+export function offer(advice, command) {
+  return command === undefined ? [] : remedyParts({ advice, command })
+}
+
+/**
  * The lease as a bar and in words.
  * @param {HTMLMeterElement} meter
  * @param {HTMLElement} text

@@ -105,7 +105,7 @@ export class RolePage {
     byId('role-queue-doubt').hidden = !hasUnconfirmedStandbys(known.status)
     // `changedAt` dates the last status that Kafka gave, and not what the console makes of it.
     const sinceAt = state === 'unknown' ? this.#model.staleSince(heard.status) : changedAt
-    const since = sinceAt === undefined || state === 'fenced' || state === 'failing' ? '' : `, since ${clock(sinceAt)}`
+    const since = sinceAt === undefined || state !== known.status.state ? '' : `, since ${clock(sinceAt)}`
     const length = lease === undefined ? 0 : Number(lease.deadline) - Number(lease.grantedAt)
     const left = make('span', '', 'lease')
     const meter = left.appendChild(make('meter'))

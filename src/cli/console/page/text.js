@@ -11,6 +11,7 @@ export const stateMeanings = {
   held: 'the lease is live',
   fenced: "the lease has not expired, but the broker refuses the holder's token",
   failing: 'the lease is live, but the runs of the job do not succeed',
+  paused: 'the lease is live, and the job runs only by hand',
   expired: 'the lease expired, and nobody took over yet',
   unproven: 'the age of the lease is not known until its next renewal, so the holder may be dead',
   unreadable: 'the lease cannot be decoded',
