@@ -28,6 +28,7 @@ export function worldOf(mutant: string): SimulatedWorld {
   if (mutant.startsWith('call-')) return 'calls'
   if (/^(policy|async|down)-/.test(mutant)) return 'retries'
   if (mutant.startsWith('outage-')) return 'outage'
+  if (mutant.startsWith('operator-')) return 'operator'
   return /^\+\+\+ b\/src\/(fleet|topics\/table)\//m.test(readFileSync(patchOf(mutant), 'utf8')) ? 'fleet' : 'roles'
 }
 

@@ -6,6 +6,7 @@
  * `WORLD=calls` calls the methods and reads of a definition over a faulty network.
  * `WORLD=retries` has retry policies, and members with and without a migration's `down`.
  * `WORLD=outage` crashes a broker under a lease of 2 s.
+ * `WORLD=operator` triggers, pauses and resumes a job.
  *
  * A failing seed prints the one command that replays it; with one run the story is printed, line by line. `KEEP_GOING=1` goes on after a
  * failure. From 250 seeds on, a fault or a state that came too rarely fails the run.
@@ -18,12 +19,14 @@ import {
   minimumsOfFleets,
   minimumsOfLifecycles,
   minimumsOfMessages,
+  minimumsOfOperators,
   minimumsOfOutages,
   minimumsOfPartitions,
   minimumsOfRetries,
   minimumsOfRoles,
   shortfalls,
 } from './minimums.js'
+import { runOperatorSeed } from './operator/seed.js'
 import { runOutageSeed } from './outage/seed.js'
 import { runSeed } from './seed.js'
 import type { SimulatedWorld } from './worlds.js'
@@ -41,6 +44,7 @@ const worlds = {
   calls: { run: (seed: number) => runFleetSeed(seed, 'calls'), minimums: minimumsOfCalls },
   retries: { run: (seed: number) => runFleetSeed(seed, 'retries'), minimums: minimumsOfRetries },
   outage: { run: runOutageSeed, minimums: minimumsOfOutages },
+  operator: { run: runOperatorSeed, minimums: minimumsOfOperators },
 } satisfies Record<SimulatedWorld, unknown>
 const world = process.env.WORLD ?? 'roles'
 if (!Object.hasOwn(worlds, world)) throw new Error(`WORLD is '${world}', wanted one of ${Object.keys(worlds)}`)

@@ -462,6 +462,8 @@ export const minimumsOfOutages: Minimums = {
   'a part stalled, and the former leader led next': 100,
 }
 
+export const minimumsOfOperators: Minimums = {}
+
 /** A Poisson count falls so many standard deviations below its mean in fewer than one run of 30,000. */
 const deviationsByChance = 4
 

@@ -7,7 +7,7 @@ import { projectPath } from '../../support/project-root.js'
 import { mutants, patchOf, worldOf } from './bundle.js'
 import { Counts } from './counts.js'
 import { runFleetSeed } from './fleet/seed.js'
-import { minimumsOfRoles, shortfalls } from './minimums.js'
+import { minimumsOfOperators, minimumsOfRoles, shortfalls } from './minimums.js'
 import { runOutageSeed } from './outage/seed.js'
 import { runSeed } from './seed.js'
 import { testWorlds } from './world-tests.js'
@@ -98,7 +98,8 @@ describe('the simulation', () => {
     // Each seed makes these calls, except `depose`, which has the minimum 'state: deposed'. `toJSON` only formats.
     const uncounted = ['client.lead', 'client.watch', 'client.depose', 'leadership.remainingMs', 'leadership.toJSON']
     const isCounted = (method: string): boolean =>
-      ['jobs', 'hangs'].some((story) => `${story}, called: ${method}` in minimumsOfRoles)
+      ['jobs', 'hangs'].some((story) => `${story}, called: ${method}` in minimumsOfRoles) ||
+      `called: ${method}` in minimumsOfOperators
     expect(methods.filter((method) => !isCounted(method))).toEqual(uncounted)
   })
 
