@@ -1,7 +1,7 @@
 /** What must hold of a story of jobs besides the guarantees of roles, judged from the raw logs and from what callers got. */
 import { type CommittedWrite, committedWrites } from '../checkers.js'
 import type { JobCall } from './history.js'
-import { lastRows, type NotesLog, notesLogOf } from './notes-log.js'
+import { hasCrashedOut, lastRows, type NotesLog, notesLogOf } from './notes-log.js'
 import {
   clockSpreadMs,
   cronMs,
@@ -106,14 +106,17 @@ function isFinished({ outcome }: NotesLog['runs'][number]): boolean {
 }
 
 /** A run is committed before it begins. It is finished only if it has begun, and at the latest when `runOncePer` resolves. */
-function unrecordedRuns({ history }: Stage, { runs }: NotesLog): string[] {
+function unrecordedRuns({ history }: Stage, log: NotesLog): string[] {
+  const { runs } = log
   const isSame = (one: Pick<JobCall, 'dueAt' | 'term'>) => (other: typeof one) =>
     one.dueAt === other.dueAt && one.term === other.term
   const unrecorded = history.jobCalls.filter((call) => {
     const hasReturned = history.visits.some(({ life, hasRun }) => life === call.life && hasRun === true)
     return !runs.filter(isSame(call)).some(({ outcome }) => outcome === (hasReturned ? 'done' : 'running'))
   })
-  const invented = runs.filter((run) => isFinished(run) && !history.jobCalls.some(isSame(run)))
+  // The last of five crashes may come between the commit and the call of the job.
+  const isGivenUp = (run: NotesLog['runs'][number]): boolean => run.outcome === 'failed' && hasCrashedOut(log, run)
+  const invented = runs.filter((run) => isFinished(run) && !isGivenUp(run) && !history.jobCalls.some(isSame(run)))
   return [
     ...unrecorded.map(({ life, dueAt }) => `the run of ${dueAt} by ${life} is not recorded`),
     ...invented.map(({ dueAt, outcome }) => `the run of ${dueAt} is recorded as ${outcome}, but never began`),

@@ -2,7 +2,7 @@
 import type { RunRow } from '../../../../src/format/notes/rows.js'
 import { codeOf } from '../../../support/code-of.js'
 import type { World } from '../world.js'
-import { lastRows, notesLogOf } from './notes-log.js'
+import { hasCrashedOut, lastRows, notesLogOf } from './notes-log.js'
 import { clockSpreadMs, firstPauseMs } from './plan.js'
 
 /** One call of the job. Times are true wall times. It has no end if its process was killed. */
@@ -32,12 +32,14 @@ export function isOver({ interrupted }: Night, row: RunRow | undefined): boolean
 
 export function nightViolationsOf(world: World, night: Night): string[] {
   const { calls, interrupted, onError } = night
-  const rows = lastRows(notesLogOf(world))
+  const log = notesLogOf(world)
+  const rows = lastRows(log)
   const found = isOver(night, rows.at(-1)) ? [] : ['the run has not ended']
   const inDoubt = calls.filter(({ end, signal }) => end === 'met an error of Kafka' || isInDoubt(signal)).length
   let failures = 0
   let pauses = 0
-  for (const [index, { attempt, outcome, retryAt }] of rows.entries()) {
+  for (const [index, row] of rows.entries()) {
+    const { attempt, outcome, retryAt } = row
     const wrong = (what: string): void => void found.push(`attempt ${attempt} is ${outcome}, but ${what}`)
     const call = calls.find((one) => one.attempt === attempt)
     const hasThrown = outcome === 'failed' && call?.end === 'thrown'
@@ -45,7 +47,7 @@ export function nightViolationsOf(world: World, night: Night): string[] {
     if (outcome === 'interrupted' && retryAt !== undefined) pauses += 1
     if (attempt !== index + 1) wrong(`has row ${index + 1}`)
     if (outcome === 'done' && call?.end !== 'finished') wrong(`it has ${call?.end}`)
-    if (outcome === 'failed' && !hasThrown && inDoubt < limit) wrong(`Kafka has ended only ${inDoubt} attempts`)
+    if (outcome === 'failed' && !hasThrown && inDoubt < limit && !hasCrashedOut(log, row)) wrong(`Kafka has ended only ${inDoubt} attempts`)
     if (pauses >= limit) wrong(`it is stall ${pauses}`)
 
     const isRetried = hasThrown && onError === 'retry' && failures < limit

@@ -49,6 +49,22 @@ export function notesLogOf({ cluster, brokerClocks }: World): NotesLog {
   return { notes, runs, kept: kept.size }
 }
 
+/** After so many crashes, a run is given up as `failed`. */
+export const crashLimit = 5
+
+/**
+ * Whether `run` and enough attempts before it were left running by their own terms. Only a later term has ended those, as
+ * after a crash.
+ */
+export function hasCrashedOut({ runs }: NotesLog, run: RunRow): boolean {
+  const unended = runs.filter(
+    ({ dueAt, attempt, outcome, endedAt }) =>
+      dueAt === run.dueAt && attempt <= run.attempt && outcome === 'interrupted' && endedAt === undefined,
+  )
+  const attempts = new Set(unended.map(({ attempt }) => attempt))
+  return attempts.has(run.attempt) && attempts.size >= crashLimit
+}
+
 /** The last row of each run, oldest first. */
 export function lastRows({ runs }: NotesLog): readonly RunRow[] {
   return [...new Map(runs.map((run) => [run.number, run])).values()]

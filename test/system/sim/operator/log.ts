@@ -23,6 +23,8 @@ export interface StoredOrder extends OrdersRow, Commit {
 export interface Entry extends RunRow, Commit {
   /** Absent if the job was never called for it. */
   readonly call: JobCall | undefined
+  /** If a leader has dropped its retry: the time of that commit, or the retry's own if that is later. */
+  readonly droppedAt?: number | undefined
 }
 
 export interface JobLog {
@@ -58,8 +60,11 @@ export function jobLogOf({ world, orders: calls, jobCalls }: Stage): JobLog {
       const row = decodeRunRow(value)
       // A row can change its number, so that does not identify it.
       const name = [row.term, row.dueAt, row.attempt, row.triggerId, row.beganAt].join(' ')
-      const { offset, at } = entries.get(name) ?? commit
-      entries.set(name, { ...row, offset, at, call: undefined })
+      const before = entries.get(name)
+      const { offset, at } = before ?? commit
+      const isDropped = before?.outcome === 'failed' && before.retryAt !== undefined && row.retryAt === undefined
+      const droppedAt = isDropped ? Math.max(commit.at, before.retryAt) : before?.droppedAt
+      entries.set(name, { ...row, offset, at, droppedAt, call: undefined })
     }
   }
   const unmatched = new Set(jobCalls)

@@ -12,7 +12,8 @@ export const notes = notesPlace(coordinationTopic, parseRole(role))
 /** No mishap lasts longer. */
 export const mishapMs = 6_000
 
-const writingApis: ReadonlySet<string> = new Set(['InitProducerId', 'AddPartitionsToTxn', 'Produce', 'EndTxn'])
+/** The writing requests of an operator. The first Produce only reads the broker's time. */
+const operatorSteps = ['InitProducerId', 'AddPartitionsToTxn', 'Produce', 'second Produce', 'EndTxn']
 
 /** Starts another replica in the place of one that ends. An operator is not replaced. */
 function replace(world: World, life: MemberLife): void {
@@ -71,15 +72,19 @@ function strike({ world, plan, isCalm }: Stage, life: MemberLife, step: string):
   world.clock.setTimer(0, () => life.process.isDead || begin?.(world, life))
 }
 
-/** Lets some calls meet a mishap at one of their five writing requests, and some leaders at a step after the commit. */
+/** Lets some calls meet a mishap at one of their writing requests, and some leaders at a step after the commit. */
 export function haunt(stage: Stage, operator: MemberLife): void {
-  const { random } = stage.world
-  let requestsLeft = random() < 0.35 ? 1 + Math.floor(random() * 5) : 0
-  let stepsLeft = random() < 0.5 ? 1 + Math.floor(random() * 6) : 0
+  const { world } = stage
+  let doomed = world.random() < 0.35 ? oneOf(world, operatorSteps) : undefined
+  let stepsLeft = world.random() < 0.6 ? 1 + Math.floor(world.random() * 6) : 0
+  let hasProduced = false
   operator.onRequest = (api) => {
-    if (!writingApis.has(api)) return
-    requestsLeft -= 1
-    if (requestsLeft === 0) strike(stage, operator, `the operator's ${api}`)
+    const step = api === 'Produce' && hasProduced ? 'second Produce' : api
+    hasProduced ||= api === 'Produce'
+    if (step === doomed) {
+      doomed = undefined
+      strike(stage, operator, `the operator's ${step}`)
+    }
     if (api !== 'EndTxn' || stepsLeft <= 0) return
     stage.onLeaderStep = (step, life) => {
       stepsLeft -= 1

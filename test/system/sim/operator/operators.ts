@@ -30,7 +30,7 @@ export class Operators {
   /** Gives a random order. A request is often repeated: at once by a colleague, after a doubt, or after a success. */
   async giveAny(): Promise<void> {
     const { random, clock } = this.#stage.world
-    const order = random() < 0.6 ? this.request() : this.#pauseOrResume()
+    const order = random() < (this.#hasPaused ? 0.5 : this.#stage.plan.pauseShare) ? this.#pauseOrResume() : this.#request()
     const waitMs = (): number => oneOf(this.#stage.world, [0, 2_000, 8_000, 8_000]) ?? 0
     if (order.call === 'trigger' && random() < 0.15) void this.give(order, waitMs())
     let outcome = await this.give(order, waitMs())
@@ -42,7 +42,7 @@ export class Operators {
   }
 
   /** A request with a new id: for an extra run, the last failed one, or a due time that is recent or long past. */
-  request(): Order {
+  #request(): Order {
     const { world, plan, jobCalls } = this.#stage
     const { periodMs } = plan
     // Each broker's clock has passed this due time.

@@ -1,7 +1,7 @@
 /** What must hold of orders, judged from the raw log and from what operators were told. */
 import { clockSpreadMs } from '../jobs/plan.js'
 import type { Commit, JobLog, StoredOrder } from './log.js'
-import type { OrderCall, Stage } from './plan.js'
+import { dueTimeFrom, type OrderCall, type Stage } from './plan.js'
 import { nameOf } from './run-checkers.js'
 
 /** The log's times are whole ms. */
@@ -108,7 +108,7 @@ function runsInPause({ world }: Stage, log: JobLog, pause: StoredOrder, from: Co
 function dueTimesOfPause({ world, plan }: Stage, { skipped }: JobLog, from: Commit, to: StoredOrder): string[] {
   const { periodMs } = plan
   const aheadMs = [...world.brokerClocks.aheadMs.values()]
-  const first = Math.ceil((from.at + Math.max(...aheadMs) + roundingMs) / periodMs) * periodMs
+  const first = dueTimeFrom(plan, from.at + Math.max(...aheadMs) + roundingMs)
   // The order to resume takes its time from a write before its commit.
   const endedAt = to.call?.from ?? to.at
   const last = Math.floor((endedAt + Math.min(...aheadMs) - roundingMs) / periodMs) * periodMs

@@ -17,6 +17,10 @@ export interface Plan {
    * `deploys` have no other fault, because a shutdown that cannot reach Kafka looks like a crash.
    */
   readonly curse: 'crashes' | 'deploys' | undefined
+  /** The number of the call of the job, from 0, that begins the cursed run. Later ones are often requested. */
+  readonly cursedCall: number
+  /** The chance of an order to be a `pause` while the job is meant to run. */
+  readonly pauseShare: number
 }
 
 export function planOf(random: () => number): Plan {
@@ -29,7 +33,14 @@ export function planOf(random: () => number): Plan {
     onError: random() < (periodMs > 10_000 ? 0.8 : 0.2) ? 'retry' : undefined,
     maxAttempts: random() < 0.2 ? 2 + Math.floor(random() * 2) : undefined,
     curse: dice < 0.1 ? 'crashes' : dice < 0.2 ? 'deploys' : undefined,
+    cursedCall: Math.floor(random() * 3),
+    pauseShare: random() * 0.5,
   }
+}
+
+/** The first due time that does not lie before `at`. */
+export function dueTimeFrom({ periodMs }: Plan, at: number): number {
+  return Math.ceil(at / periodMs) * periodMs
 }
 
 export type Order =

@@ -38,7 +38,7 @@ export async function serve(stage: Stage, life: MemberLife): Promise<void> {
 async function work(stage: Stage, life: MemberLife, leadership: Leadership, call: JobCall): Promise<void> {
   const { world, plan, jobCalls } = stage
   const { process } = life
-  if (plan.curse !== undefined && call.dueAt === jobCalls[1]?.dueAt && call.attempt <= cursedAttempts) {
+  if (plan.curse !== undefined && call.dueAt === jobCalls[plan.cursedCall]?.dueAt && call.attempt <= cursedAttempts) {
     if (plan.curse === 'crashes') {
       call.end = 'crashed'
       crash(world, life)

@@ -1,10 +1,9 @@
 /** What must hold of the runs of a job that takes orders, judged from the raw log and from what each call of the job did. */
+import { crashLimit } from '../jobs/notes-log.js'
 import { clockSpreadMs } from '../jobs/plan.js'
 import type { Entry, JobLog } from './log.js'
-import type { Plan, Stage } from './plan.js'
+import { dueTimeFrom, type Plan, type Stage } from './plan.js'
 
-/** Without `maxAttempts`, a run is given up after so many crashes. */
-const crashLimit = 5
 const roundingMs = 2
 
 export function runViolationsOf(stage: Stage, log: JobLog, lastDueAt: number): string[] {
@@ -70,12 +69,17 @@ function wrongAttempt({ world, plan }: Stage, { attempts }: JobLog, attempt: Ent
     if (!isRepeated) wrong(`follows an attempt that is ${before.outcome}`)
     else if (atDueTime.at(-2)?.outcome === 'done') wrong('follows a run by hand that is done')
     if (earlier.at(-1) !== before) world.counts.note('judged: a repeat has waited behind a requested run')
-    const nextDueAt = Math.ceil(((before.endedAt ?? 0) + clockSpreadMs) / plan.periodMs) * plan.periodMs
+    const nextDueAt = dueTimeFrom(plan, (before.endedAt ?? 0) + clockSpreadMs)
     const isLate = (attempt.beganAt ?? 0) > nextDueAt + clockSpreadMs
     if (kind === 'due' && before.outcome === 'failed' && isLate) wrong(`is a retry after the due time ${nextDueAt}`)
   }
   if (own.length > (plan.maxAttempts ?? Number.POSITIVE_INFINITY) + (attempt.triggerId === undefined ? 0 : 1))
     wrong(`is attempt ${own.length} of its run`)
+  if (attempt.droppedAt !== undefined) {
+    world.counts.note('judged: a retry was dropped')
+    const from = attempt.triggerId === undefined ? attempt.dueAt + 1 : (attempt.beganAt ?? 0) - clockSpreadMs
+    if (attempt.droppedAt + clockSpreadMs < dueTimeFrom(plan, from)) wrong('lost its retry before the next due time')
+  }
   const crashes = own.filter(({ call }) => call?.end === 'crashed').length
   if (crashes > crashLimit) wrong(`is crash ${crashes} of its run`)
 
@@ -103,7 +107,8 @@ export function unfinishedRuns({ interrupted }: Plan, { attempts }: JobLog): str
   return attempts.flatMap((attempt) => {
     const { outcome, dueAt } = attempt
     const isLast = attempts.findLast((one) => one.dueAt === dueAt) === attempt
-    const isOpen = outcome === 'running' || (isLast && outcome === 'interrupted' && interrupted === 'run')
+    const waits = outcome === 'interrupted' ? interrupted === 'run' : attempt.retryAt !== undefined
+    const isOpen = outcome === 'running' || (isLast && waits)
     return isOpen ? [`${nameOf(attempt)} was left ${outcome}`] : []
   })
 }

@@ -37,7 +37,7 @@ export async function runOperatorSeed(seed: number): Promise<Verdict> {
   for (const memberId of ['m1', 'm2']) world.bear(memberId)
   await until(world, 'the job has not begun', () => stage.jobCalls.length > 0)
 
-  for (let at = random() * 2_000; at < faultMs; at += random() * 6_000) {
+  for (let at = random() * 2_000; at < faultMs; at += random() * (seed % 2 === 0 ? 5_000 : 9_000)) {
     clock.setTimer(at, () => void operators.giveAny())
   }
   const endings = scheduleFaults(world)
