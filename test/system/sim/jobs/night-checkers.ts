@@ -47,7 +47,8 @@ export function nightViolationsOf(world: World, night: Night): string[] {
     if (outcome === 'interrupted' && retryAt !== undefined) pauses += 1
     if (attempt !== index + 1) wrong(`has row ${index + 1}`)
     if (outcome === 'done' && call?.end !== 'finished') wrong(`it has ${call?.end}`)
-    if (outcome === 'failed' && !hasThrown && inDoubt < limit && !hasCrashedOut(log, row)) wrong(`Kafka has ended only ${inDoubt} attempts`)
+    if (outcome === 'failed' && !hasThrown && inDoubt < limit && !hasCrashedOut(log, row))
+      wrong(`Kafka has ended only ${inDoubt} attempts`)
     if (pauses >= limit) wrong(`it is stall ${pauses}`)
 
     const isRetried = hasThrown && onError === 'retry' && failures < limit

@@ -30,7 +30,8 @@ export class Operators {
   /** Gives a random order. A request is often repeated: at once by a colleague, after a doubt, or after a success. */
   async giveAny(): Promise<void> {
     const { random, clock } = this.#stage.world
-    const order = random() < (this.#hasPaused ? 0.5 : this.#stage.plan.pauseShare) ? this.#pauseOrResume() : this.#request()
+    const order =
+      random() < (this.#hasPaused ? 0.5 : this.#stage.plan.pauseShare) ? this.#pauseOrResume() : this.#request()
     const waitMs = (): number => oneOf(this.#stage.world, [0, 2_000, 8_000, 8_000]) ?? 0
     if (order.call === 'trigger' && random() < 0.15) void this.give(order, waitMs())
     let outcome = await this.give(order, waitMs())
