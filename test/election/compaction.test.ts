@@ -112,13 +112,13 @@ function stateOf(log: readonly Written[], end: number, from?: RoleState): RoleSt
   return forgetBelow(from === undefined ? fold(records) : foldOn(from, records), BigInt(end))
 }
 
-/** What any rule asks of a state. Inexact terms are compared apart. */
+/** What any rule asks of a state. Inexact terms are compared apart. `floor` and `endedTerm` say only what was seen. */
 function known({ lease: entry, registrations, uncountedOffset, candidates }: RoleState): unknown {
   const { floor: _floor, ...told } = entry ?? { floor: undefined }
   const isLease = entry?.kind === 'lease'
   const comparable = isLease
     ? { ...told, firstSeen: undefined, token: `${entry.token}`, term: entry.termExact ? entry.term : undefined }
-    : told
+    : { ...told, endedTerm: undefined }
   return { comparable, registrations, uncountedOffset, candidates }
 }
 
