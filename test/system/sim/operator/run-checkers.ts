@@ -81,7 +81,8 @@ function wrongAttempt({ world, plan }: Stage, { attempts }: JobLog, attempt: Ent
     if (attempt.droppedAt + clockSpreadMs < dueTimeFrom(plan, from)) wrong('lost its retry before the next due time')
   }
   const crashes = own.filter(({ call }) => call?.end === 'crashed').length
-  if (crashes > crashLimit) wrong(`is crash ${crashes} of its run`)
+  // Nobody can tell whether a leader that was deposed had crashed before.
+  if (crashes > crashLimit + world.counts.of('fault: operator deposes')) wrong(`is crash ${crashes} of its run`)
 
   const hasFailed = attempt.call?.end === 'thrown' || attempt.call?.end === 'met an error of Kafka'
   if (attempt.outcome === 'failed' && !hasFailed) {
