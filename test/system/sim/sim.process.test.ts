@@ -8,6 +8,7 @@ import { mutants, patchOf, worldOf } from './bundle.js'
 import { Counts } from './counts.js'
 import { runFleetSeed } from './fleet/seed.js'
 import { minimumsOfOperators, minimumsOfRoles, shortfalls } from './minimums.js'
+import { runOperatorSeed } from './operator/seed.js'
 import { runOutageSeed } from './outage/seed.js'
 import { runSeed } from './seed.js'
 import { testWorlds } from './world-tests.js'
@@ -69,6 +70,10 @@ describe('the simulation', () => {
 
   test('retries quickly again once a wedged transaction has moved on', async () => {
     expect((await runOutageSeed(1005)).violations).toEqual([])
+  })
+
+  test('keeps a requested run whose leader loses the role and wins it back', async () => {
+    expect((await runOperatorSeed(446)).violations).toEqual([])
   })
 
   test.each(['fleet', 'calls', 'retries'] as const)('replays a seed of the world %s byte for byte', async (world) => {

@@ -11,7 +11,7 @@ export const seedsOfWorlds = {
   durable: [50, 3_000],
   fleet: [50, 3_000],
   outage: [50, 3_000],
-  operator: [50, 3_000],
+  operator: [35, 2_000],
 } as const
 
 export type SimulatedWorld = keyof typeof seedsOfWorlds
