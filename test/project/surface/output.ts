@@ -58,8 +58,12 @@ const changes = [
   'fleet move tenants tenant-1 pod-2 --wait-ms 300000 -o json',
   'fleet move tenants tenant-0 pod-2 --wait-ms 0 -o json',
 ]
-/** These run in turn, and last: a drained member refuses the moves, and a decommissioned id is the leftover to list and prune. */
+/** These run in turn, and last: orders to one job replace each other, a drained member refuses the moves, and a decommissioned id is the leftover to list and prune. */
 const removals = [
+  'pause nightly -o json',
+  'trigger nightly -o json',
+  'trigger nightly --due failed -o json',
+  'resume nightly -o json',
   'fleet drain tenants pod-2 --wait-ms 300000 -o json',
   'fleet drain tenants pod-9 --for-good -o json',
   'fleet leftovers tenants -o json',

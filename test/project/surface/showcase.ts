@@ -61,6 +61,8 @@ export class Showcase {
     // It waits until the client is closed.
     second.acquire('orders').catch(() => undefined)
     await first.acquire('billing')
+    // It runs until the client is closed.
+    first.schedule('nightly', '@daily', async () => undefined).catch(() => undefined)
     // The console lists the topics when it sees a new fleet, so this one comes first.
     await first.prepareTopic({ durable: ['seats'], statePartitions: 1, placement: 'partition' })
     const details = { address: 'http://pod:3000', location: 'a', version: '1' }
