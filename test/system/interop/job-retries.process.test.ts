@@ -1,11 +1,15 @@
-/** A run that pauses moves between the last release and this build, as in a rolling deploy or a rollback. */
+/**
+ * A run that pauses moves between the last release and this build, as in a rolling deploy or a rollback. And an idle job
+ * costs no more than in that release.
+ */
 import { pathToFileURL } from 'node:url'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { coordinationError } from '../../../src/base/errors.js'
 import * as current from '../../../src/index.js'
 import { advanceTo, attempts, dueAt, type Job, useNight } from '../../jobs/nightly.js'
+import { tell } from '../../support/form.js'
 import { silentLogger } from '../../support/logger.js'
-import { clock, cluster } from '../../support/memory.js'
+import { clock, cluster, newClient } from '../../support/memory.js'
 import { projectPath } from '../../support/project-root.js'
 import { buildOlder, lastRelease, olderPath } from './older-build.js'
 
@@ -60,4 +64,32 @@ describe.each([
       ])
     },
   )
+})
+
+test.each([
+  ['without orders', []],
+  ['after orders', ['trigger', 'pause', 'resume']],
+  ['in a pause', ['pause']],
+] as const)('two idle replicas %s send no more requests than those of the last release', async (state, orders) => {
+  async function requestsOf(build: typeof current): Promise<number> {
+    const replicas = ['first', 'second'].map((memberId) => replica(build, memberId, []))
+    await clock.advance(60_000)
+    if (build === current) {
+      const operator = newClient()
+      for (const verb of orders) await clock.settle<unknown>(operator[verb]('billing'))
+      await clock.settle(operator.close())
+    }
+    await clock.advance(600_000)
+    let count = 0
+    // The rule only counts, because it matches no request.
+    const counter = cluster.rule({ when: () => ++count < 0 }, { do: 'dropAnswer' })
+    await clock.advance(3_600_000)
+    counter.remove()
+    await clock.settle(Promise.all(replicas.map((client) => client.close())))
+    return count
+  }
+  const [before, now] = [await requestsOf(released), await requestsOf(current)]
+  tell(`Requests of an idle job in an hour, ${state}: ${now}, against ${before} in ${lastRelease.version}`)
+  expect(now).toBeGreaterThan(0)
+  expect(now).toBeLessThanOrEqual(before)
 })
