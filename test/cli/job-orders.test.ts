@@ -18,6 +18,7 @@ import '../../src/cli/subcommands/forget.js'
 import '../../src/cli/subcommands/job-orders.js'
 import type { PastRun, ScheduleOptions } from '../../src/index.js'
 import { collectMetrics } from '../../src/metrics/index.js'
+import { silentLogger } from '../support/logger.js'
 import { clock, cluster, newClient, pause } from '../support/memory.js'
 import { printed, useMachine } from './machine.js'
 
@@ -65,7 +66,7 @@ async function replica(
   options: ScheduleOptions = {},
   role = 'job',
 ) {
-  const [client, dues] = [newClient(), [] as number[]]
+  const [client, dues] = [newClient({ logger: silentLogger }), [] as number[]]
   void client.schedule(role, '0 3 * * *', async (_, { dueAt }) => void (await work(dues.push(dueAt))), options)
   await clock.advance(10_000)
   return { client, dues }
