@@ -1,15 +1,12 @@
 /** Which ports `mandate vectors check` passes. The ports are functions here, so that no process starts. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, test, vi } from 'vitest'
-import { writeOutput } from '../../src/cli/output/standard-output.js'
+import * as output from '../../src/cli/output/standard-output.js'
 import { type CheckVectorsFlags, checkVectors } from '../../src/cli/subcommands/vectors.js'
-import { runPort } from '../../src/cli/vectors/run-port.js'
+import * as ports from '../../src/cli/vectors/run-port.js'
 import { textOf } from '../project/docs/pages.js'
 import { projectPath } from '../support/project-root.js'
 import { type Flaw, lineOf, plainPort } from './plain-port.js'
-
-vi.mock('../../src/cli/output/standard-output.js')
-vi.mock('../../src/cli/vectors/run-port.js')
 
 type Port = (input: string) => string
 type Row = readonly string[]
@@ -19,11 +16,14 @@ const fleet = readFileSync(projectPath('golden-vectors', 'fleet-v0', 'vectors.ts
 const ownLease = /^decisions\/\S+\town-(?:live-lease|id-other-token)\t/
 
 async function check(port: Port, flags: Partial<CheckVectorsFlags> = {}): Promise<{ code: number; report: string }> {
-  vi.mocked(runPort).mockImplementation((_, input) =>
-    Promise.resolve({ printed: Buffer.from(port(input)), problem: undefined, isCut: false }),
-  )
+  using written = vi.spyOn(output, 'writeOutput').mockReturnValue(undefined)
+  using _run = vi
+    .spyOn(ports, 'runPort')
+    .mockImplementation((_, input) =>
+      Promise.resolve({ printed: Buffer.from(port(input)), problem: undefined, isCut: false }),
+    )
   const code = await checkVectors(['port'], { timeoutMs: 1, ...flags })
-  return { code, report: String(vi.mocked(writeOutput).mock.lastCall?.[0]) }
+  return { code, report: String(written.mock.lastCall?.[0]) }
 }
 
 /** The plain port, with each line that matches changed or left out. A changed line has a right checksum. */
