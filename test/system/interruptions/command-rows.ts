@@ -6,15 +6,18 @@ import { depose } from '../../../src/cli/subcommands/depose.js'
 import { doctor } from '../../../src/cli/subcommands/doctor.js'
 import { forget } from '../../../src/cli/subcommands/forget.js'
 import { init } from '../../../src/cli/subcommands/init.js'
+import { setPaused, trigger } from '../../../src/cli/subcommands/job-orders.js'
 import { type RunFlags, run } from '../../../src/cli/subcommands/run.js'
 import type { Leadership } from '../../../src/index.js'
 import { cluster, pause, record, values } from '../../support/memory.js'
 import { flags, mandate, succeed } from './command-line.js'
 import { add, expectEntries, leaseMs, options, takeoverMs, withMember } from './fleet-ledgers.js'
+import { orderRows } from './job-rows.js'
 import type { Row } from './row.js'
 
 /** `forget` has no flag for its lease. */
 const defaultLeaseMs = 30_000
+const waiting = { ...flags, waitMs: 30_000 }
 const child = [process.execPath]
 
 function runRow(name: string, more: Partial<RunFlags>): Row {
@@ -53,6 +56,11 @@ function runRow(name: string, more: Partial<RunFlags>): Row {
 }
 
 export const commandRows: readonly Row[] = [
+  ...orderRows('mandate ', {
+    trigger: (actor, id) => succeed(actor, () => trigger('role', { ...waiting, id })),
+    pause: (actor) => succeed(actor, () => setPaused('pause', 'role', waiting)),
+    resume: (actor) => succeed(actor, () => setPaused('resume', 'role', waiting)),
+  }),
   {
     name: 'init creates every topic, and raises the terms',
     covers: ['mandate init'],

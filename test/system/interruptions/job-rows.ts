@@ -31,7 +31,48 @@ async function expectOneFinishedRun(start: Start, begun: readonly DueRun[]): Pro
   expect(values()).toBeOneOf([attempts, attempts.slice(-1)])
 }
 
+/** How an operator gives each order. Each rejects unless a leader has acknowledged it. */
+export type Orders = Record<'trigger' | 'pause' | 'resume', (actor: Actor, id: string) => Promise<unknown>>
+
+/** A leader that is never cut runs a job every 5 s. `prefix` comes before the order's name in `covers`. */
+export function orderRows(prefix: string, orders: Orders): Row[] {
+  const judges = {
+    trigger: (requested: number) => expect(requested).toBe(1),
+    pause: (_: number, later: number) => expect(later).toBe(0),
+    resume: (_: number, later: number) => expect(later).toBeGreaterThan(0),
+  }
+  return (['trigger', 'pause', 'resume'] as const).map((order) => ({
+    name: `${prefix}${order} is obeyed once`,
+    covers: [`${prefix}${order}`],
+    withinMs: failoverMs,
+    trial() {
+      const dueTimes: number[] = []
+      return {
+        async setUp(start) {
+          const { client } = start('leader')
+          client
+            .schedule('role', '*/5 * * * * *', async (_, { dueAt }) => void dueTimes.push(dueAt))
+            .catch(() => undefined)
+          await pause(1_000)
+          if (order === 'resume') await client.pause('role')
+        },
+        operation: (actor) => orders[order](actor, 'the-id'),
+        async judge() {
+          const before = dueTimes.length
+          await pause(failoverMs + 5_000)
+          judges[order](dueTimes.filter((dueAt) => dueAt % 5_000 !== 0).length, dueTimes.length - before)
+        },
+      }
+    },
+  }))
+}
+
 export const jobRows: readonly Row[] = [
+  ...orderRows('CoordinationClient.', {
+    trigger: async ({ client }, id) => expect(await client.trigger('role', { id })).toMatchObject({ outcome: 'begun' }),
+    pause: async ({ client }) => expect(await client.pause('role')).toEqual({ outcome: 'confirmed' }),
+    resume: async ({ client }) => expect(await client.resume('role')).toEqual({ outcome: 'confirmed' }),
+  }),
   {
     name: 'runOncePer finishes the run of a period once',
     covers: ['CoordinationClient.runOncePer'],
