@@ -22,16 +22,34 @@ export interface WaitingCall extends CallRequest, Waiting<WaitingCall> {
   readonly context: AsyncResource | undefined
   /** Set for an inner call: the run that has made it, and when the call ends unless that run has returned. */
   readonly outer: { readonly run: MethodRun; readonly inner: InnerCall; readonly endsAt: number } | undefined
+  /** In the brokers' time. It is `expired` until this process knows that time. */
   deadline: number
+  /** What its attempts have shown so far. */
   state: CallState
-  attempt: Attempt | undefined
+  /** What it waits for now. The header of `caller.ts` lists the transitions. */
+  phase: CallPhase
   /** Each is called when the call ends. */
   onEnd: (() => void)[] | undefined
   resolve(result: unknown): void
   reject(error: unknown): void
 }
 
+export type CallPhase =
+  | { readonly kind: 'new' }
+  | Attempt
+  | { readonly kind: 'paused'; cancel(): void }
+  | { readonly kind: 'overdue'; readonly earlier: Attempt | undefined }
+  /** `wasSent`: its last attempt may have begun, and has had no outcome. */
+  | { readonly kind: 'ended'; readonly wasSent: boolean }
+
+/** All calls share these phases, which saves an object for each. */
+export const newCall: CallPhase = { kind: 'new' }
+const endedUnsent: CallPhase = { kind: 'ended', wasSent: false }
+const endedSent: CallPhase = { kind: 'ended', wasSent: true }
+
+/** An attempt is the newest for as long as it is its call's `phase`. */
 export interface Attempt extends Flight {
+  readonly kind: 'attempting'
   /** An attempt without a response. It stays open beside this one, so that the call keeps its place at the owner. */
   readonly earlier: Attempt | undefined
 }
@@ -49,13 +67,32 @@ export function whenEnded(call: WaitingCall, callback: () => void): void {
   call.onEnd = [...(call.onEnd ?? []), callback]
 }
 
-export function cancelAttempts(newest: Attempt | undefined): void {
-  for (let attempt = newest; attempt !== undefined; attempt = attempt.earlier) attempt.cancel?.()
+/** Cancels the pause, or each open attempt. */
+export function cancelWaits(phase: CallPhase | undefined): void {
+  if (phase?.kind === 'attempting' || phase?.kind === 'paused') phase.cancel?.()
+  if (phase?.kind === 'attempting' || phase?.kind === 'overdue') cancelWaits(phase.earlier)
 }
 
-/** Call it after `cancelAttempts`, which can show that an attempt has not begun. */
-export function mayHaveEffect({ state, attempt, deadline, isRead }: WaitingCall): boolean {
-  return !isRead && (state.isInDoubt || (attempt?.isSent === true && deadline !== expired))
+export function endCall(call: WaitingCall): void {
+  const last = call.phase
+  call.phase = endedUnsent
+  // The cancellation can show that the attempt has not begun.
+  cancelWaits(last)
+  if (isSent(last)) call.phase = endedSent
+}
+
+export function hasEnded({ phase }: WaitingCall): boolean {
+  return phase.kind === 'ended'
+}
+
+/** Whether an owner may have the newest attempt. */
+export function isSent(phase: CallPhase): boolean {
+  return phase.kind === 'attempting' ? phase.isSent : phase.kind === 'ended' && phase.wasSent
+}
+
+/** For a call that has ended. */
+export function mayHaveEffect({ state, phase, deadline, isRead }: WaitingCall): boolean {
+  return !isRead && (state.isInDoubt || (isSent(phase) && deadline !== expired))
 }
 
 /** `cause` is the error to give if the call is certain to have had no effect. */

@@ -7,7 +7,7 @@ import type { Runtime, Timer } from '../../base/runtime.js'
 export interface Waiting<Call> {
   /** In monotonic ms. */
   readonly beganAt: number
-  isOver: boolean
+  /** Its neighbours in the list. */
   older: Call | undefined
   newer: Call | undefined
 }
@@ -52,18 +52,15 @@ export class WaitingCalls<Call extends Waiting<Call>> {
     if (++this.size === 1) this.#setTimer()
   }
 
-  /** False if the call was deleted before. */
-  delete(call: Call): boolean {
-    if (call.isOver) return false
+  /** The call must be in the list. */
+  delete(call: Call): void {
     const { older, newer } = call
     if (older === undefined) this.#oldest = newer
     else older.newer = newer
     if (newer === undefined) this.#newest = older
     else newer.older = older
-    call.isOver = true
     call.older = call.newer = undefined
     if (--this.size === 0) this.#setTimer()
-    return true
   }
 
   #setTimer(): void {
