@@ -1,4 +1,16 @@
-/** The second argument of an update's function. It collects what is to be committed with the state. */
+/**
+ * The second argument of an update's function. It collects what is to be committed with the state.
+ *
+ * A turn is in one phase, which its `Update` keeps:
+ *
+ *     queued -> open      its function is called
+ *     queued -> ended     it is cancelled, or its id decides the outcome
+ *     open   -> ended     its function has returned or thrown
+ *     ended  -> applied   its change has joined a write
+ *
+ * The methods here work only while the turn is open. A turn is *given up* if its update is rejected while it is open,
+ * as at a timeout. Its signal then aborts, and it stays open until its function ends, but is never applied.
+ */
 import { coordinationError, retriableError } from '../../../base/errors.js'
 import { noOptions, optionChecker } from '../../../base/option-checks.js'
 import { rule } from '../../../base/option-rules.js'
