@@ -1,5 +1,5 @@
 /** Objects whose functions are made when they are asked for. */
-import type { CallOptions } from './types.js'
+import type { CallOptions, Entities } from './types.js'
 
 const target = { [Symbol.toPrimitive]: () => '[object Object]' }
 
@@ -17,6 +17,25 @@ export function stubOfAnyName<Stub>(
   // `JSON.stringify` calls `toJSON` too, but does not await it.
   const toJSON = (input: unknown, options?: CallOptions): unknown => whenAwaited(() => callOf('toJSON')(input, options))
   return stubOf((name) => (name === 'toJSON' ? toJSON : callOf(name)))
+}
+
+/** The same entities, but `around` makes each of their calls. */
+export function withEachCall(
+  entities: Entities<unknown, unknown, unknown>,
+  around: <T>(call: () => Promise<T>) => Promise<T>,
+): Entities<unknown, unknown, unknown> {
+  return {
+    ...entities,
+    get(entity) {
+      const stub: Record<string, (input: unknown, options?: CallOptions) => Promise<unknown>> = entities.get(entity)
+      return stubOf((name) => {
+        const call = stub[name]
+        if (call === undefined || call === Reflect.get(target, name)) return undefined
+        return (input: unknown, options?: CallOptions) => around(() => call(input, options))
+      })
+    },
+    forget: (entity, options) => around(() => entities.forget(entity, options)),
+  }
 }
 
 function whenAwaited(begin: () => Promise<unknown>): object {
