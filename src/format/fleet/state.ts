@@ -45,6 +45,8 @@ export interface StoredId {
   readonly answer: string | undefined
   /** From `fingerprintDigest`, if the update had a fingerprint. */
   readonly digest?: string | undefined
+  /** The origin of the inner call that has used this id, if the id is the caller's own. */
+  readonly origin?: string | undefined
 }
 
 /** The times of two clocks at the beginning of a write, in ms since 1970. */
@@ -194,30 +196,44 @@ function idsText(ids: readonly StoredId[], clocks: WriteClocks | undefined): str
   for (const { id, ageMs, answer } of ids) {
     text += `${text === '' ? '' : ','}[${JSON.stringify(id)},${ageMs}${answer === undefined ? '' : `,${answer}`}]`
   }
-  const digests = ids.some(({ digest }) => digest !== undefined)
-    ? `,"fingerprints":${JSON.stringify(ids.map(({ digest }) => digest ?? null))}`
-    : ''
-  return `"ids":[${text}]${digests}${clocks === undefined ? '' : `,"clocks":[${clocks.member},${clocks.broker}]`}`
+  const columns = columnText(ids, 'fingerprints', 'digest') + columnText(ids, 'origins', 'origin')
+  return `"ids":[${text}]${columns}${clocks === undefined ? '' : `,"clocks":[${clocks.member},${clocks.broker}]`}`
 }
 
-function idsIn({ fields: { ids, fingerprints }, refusal }: Document): readonly StoredId[] {
+/** A column has a text or null for each id. It is left out if no id has a text. */
+function columnText(ids: readonly StoredId[], name: string, field: 'digest' | 'origin'): string {
+  return ids.some((one) => one[field] !== undefined)
+    ? `,"${name}":${JSON.stringify(ids.map((one) => one[field] ?? null))}`
+    : ''
+}
+
+function columnIn({ fields, refusal }: Document, name: string, length: number): readonly (string | null)[] {
+  const column = fields[name]
+  if (column === undefined) return []
+  const isCell = (cell: unknown): cell is string | null => cell === null || typeof cell === 'string'
+  if (Array.isArray(column) && column.length === length && column.every(isCell)) return column
+  throw refusal(name, 'it is not a list with a text or null for each id')
+}
+
+function idsIn(document: Document): readonly StoredId[] {
+  const { fields, refusal } = document
+  const { ids } = fields
   if (!Array.isArray(ids)) throw refusal('ids', 'it is not a list')
-  const isDigest = (digest: unknown): boolean => digest === null || typeof digest === 'string'
-  const digests = fingerprints === undefined ? [] : fingerprints
-  if (
-    !Array.isArray(digests) ||
-    !digests.every(isDigest) ||
-    (digests === fingerprints && digests.length !== ids.length)
-  ) {
-    throw refusal('fingerprints', 'it is not a list with a text or null for each id')
-  }
+  const [digests, origins] = [columnIn(document, 'fingerprints', ids.length), columnIn(document, 'origins', ids.length)]
   return ids.map((entry: unknown, index) => {
     const [id, ageMs, answer]: readonly unknown[] = Array.isArray(entry) ? entry : []
     if (typeof id !== 'string' || !isWithin(ageMs, 0)) {
       throw refusal('ids', 'an entry is not a list of an id and its age')
     }
     try {
-      return { id, ageMs, answer: JSON.stringify(answer), digest: digests[index] ?? undefined }
+      const origin = origins[index]
+      return {
+        id,
+        ageMs,
+        answer: JSON.stringify(answer),
+        digest: digests[index] ?? undefined,
+        ...(origin && { origin }),
+      }
     } catch {
       throw refusal('ids', 'a result is nested too deeply')
     }

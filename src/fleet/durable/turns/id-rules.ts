@@ -71,9 +71,9 @@ function storedOutcome(
 ): UpdateOutcome | undefined {
   const { digest, calledAt } = update
   const { call } = update.caller
-  const known = writes.findId(id, calledAt)
+  const known = writes.findId(id, calledAt, call?.origin)
   if (known === undefined) {
-    const unchanged = call?.unchangedId && writes.findId(call.unchangedId, calledAt)
+    const unchanged = call?.unchangedId && writes.findId(call.unchangedId, calledAt, call.origin)
     if (call && unchanged) {
       call.hasUnchangedId = true
       return { kind: 'repeat', result: answerOf(storage, unchanged) }
