@@ -444,6 +444,27 @@ def invalidJournals():
         yield {"name": name, "text": f'{{"version":0,"failures":1,"caused":1,"deaths":0,"unfinished":0,"journal":{journal}}}'}
 
 
+def counts():
+    calls = [{"key": call_key("charge", "10", None, 0), "isChange": True, "target": "accounts/ann", "result": "10"}]
+
+    def attempts_with(failures, journal):
+        return {"failures": failures, "caused": failures, "deaths": 0, "unfinished": 0, **({"journal": journal} if journal else {})}
+
+    def record(offset, fields):
+        return fields and {"offset": offset, "text": compact({"version": 0, **fields})}
+
+    whole, later = attempts_with(1, {"calls": calls}), attempts_with(5, {"calls": []})
+    for name, attempts_at, stored, counts_at, newer, fields in (
+        ("later counts", 7, whole, 9, later, attempts_with(5, {"calls": calls})),
+        ("earlier counts", 9, whole, 7, later, whole),
+        ("counts without a journal", 7, whole, 9, attempts_with(5, None), whole),
+        ("attempts without a journal", 7, attempts_with(1, None), 9, later, attempts_with(1, None)),
+        ("counts that were left behind", 7, None, 9, later, attempts_with(0, None)),
+    ):
+        records = {"attempts": record(attempts_at, stored), "counts": record(counts_at, newer)}
+        yield {"name": name, "key": "/n/600000/a/eu/acme", **records, "fields": fields}
+
+
 def releases():
     for word in ("keep", "repeat"):
         yield {"name": word, "innerCalls": word, "text": compact({"version": 0, "kind": "release", "innerCalls": word})}
@@ -498,5 +519,5 @@ def stops():
 
 if __name__ == "__main__":
     lists = (keys, ignored, values, accepted, invalid, requests, times, logs, attempts, marks, invalidMarks, stops, invalidPolicies)
-    lists += (callKeys, journals, invalidJournals, releases)
+    lists += (callKeys, journals, invalidJournals, releases, counts)
     print("{\n" + ",\n".join(f'  "{each.__name__}": [\n{render(each())}\n  ]' for each in lists) + "\n}")

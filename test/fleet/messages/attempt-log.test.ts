@@ -43,8 +43,40 @@ function setUp(uncleanAt?: number, inherited?: Partial<Attempts>) {
     },
     commit: (_: string, sent: Parameters<typeof write>[0]) => write(sent),
   } as unknown as AttemptLogOptions)
-  return { log, world, stored: (message: PendingMessage) => attemptsIn(records.get(encodeAttemptsKey(message))) }
+  return {
+    log,
+    world,
+    records,
+    stored: (message: PendingMessage) => attemptsIn(records.get(encodeAttemptsKey(message))),
+  }
 }
+
+describe('a large journal', () => {
+  const journal = { calls: [{ key: 'list.0', result: JSON.stringify('x'.repeat(50_000)) }] }
+
+  test('leaves the memory once it is stored, and comes back for an attempt', async () => {
+    const { log, records } = setUp()
+    log.keep(a, { journal, hasNewIds: false })
+    await log.store(a, { ...log.of(a), failures: 1 })
+    expect([log.of(a).journal?.calls, log.journalBytesOf(a) > 50_000]).toEqual([[], true])
+    expect((await log.wholeOf(a)).journal).toEqual(journal)
+    records.clear()
+    await expect(log.wholeOf(a)).rejects.toThrow('is gone')
+  })
+
+  test('is written whole until a write has succeeded, and again when it is held', async () => {
+    const { log, world, stored } = setUp()
+    world.isDown = true
+    await log.store(a, { ...failed, journal })
+    expect((await log.wholeOf(a)).journal).toEqual(journal)
+    world.isDown = false
+    await log.storeAgain(a)
+    await log.store(a, { ...failed, failures: 2, journal })
+    expect(stored(a)).toMatchObject({ failures: 1, journal })
+    await log.store(a, { ...failed, failures: 3, journal: { ...journal, held: 'why' } })
+    expect(stored(a)).toMatchObject({ failures: 3, journal: { ...journal, held: 'why' } })
+  })
+})
 
 describe('the age of an inner call', () => {
   test.each([
@@ -66,12 +98,28 @@ describe('the age of an inner call', () => {
     const message = messageOf('a', fields)
     log.setCounts(message, { ...noAttempts, failures })
     world.now += 5_000
-    expect(log.ageOfCall(message, 'pay', mayHaveRun)).toBe(ageMs)
+    if (mayHaveRun) log.trackFirstRun(message, { attempt: 1, round: 0 })
+    expect(log.ageOfCall(message, 'pay', false, mayHaveRun)).toBe(ageMs)
+  })
+
+  test.each<[string, number, number | undefined, PendingMessage, Partial<Attempts>]>([
+    ['a death', 760_000, beganAt, a, {}],
+    ['a death, for a named timer', 760_000, beganAt, messageOf('a', { isNamed: true }), {}],
+    ['a death that followed a pause', 710_000, beganAt, a, { postponed: { count: 1, until: 90_000 } }],
+    ['a death during a pause', 0, beganAt, a, { postponed: { count: 1, until: 110_000 } }],
+    ['a failure at an earlier owner', 760_000, undefined, a, failed],
+    ['a clean handover', 0, undefined, a, {}],
+  ])('that only a later attempt reaches is, after %s, %i ms', (_, ageMs, uncleanAt, message, before) => {
+    const { log, world } = setUp(uncleanAt)
+    log.setCounts(message, { ...noAttempts, ...before })
+    log.trackFirstRun(message, { attempt: 1, round: before.postponed?.count ?? 0 })
+    world.now += 700_000
+    expect(log.ageOfCall(message, 'pay', false, false)).toBe(ageMs)
   })
 
   test('begins anew when a forgotten message id is used again', () => {
     const { log, world } = setUp()
-    const ages = () => [a, b].map((message) => log.ageOfCall(message, 'pay', false))
+    const ages = () => [a, b].map((message) => log.ageOfCall(message, 'pay', false, false))
     ages()
     world.now += 7
     expect(ages()).toEqual([7, 7])
@@ -81,9 +129,9 @@ describe('the age of an inner call', () => {
 
   test("is kept for a message's first 100 calls", () => {
     const { log, world } = setUp()
-    for (let call = 1; call <= 101; call++) log.ageOfCall(a, String(call), false)
+    for (let call = 1; call <= 101; call++) log.ageOfCall(a, String(call), false, false)
     world.now += 7
-    expect(['1', '100', '101'].map((id) => log.ageOfCall(a, id, false))).toEqual([7, 7, 0])
+    expect(['1', '100', '101'].map((id) => log.ageOfCall(a, id, false, false))).toEqual([7, 7, 0])
   })
 })
 

@@ -5,11 +5,13 @@ import { KeyHashTable } from '../../../fleet/durable/store/key-hash-table.js'
 import {
   type Attempts,
   attemptsIn,
+  attemptsOf,
   type CallSubject,
   callDigestOf,
   decodeAttempts,
   encodeAttempts,
   encodeAttemptsKey,
+  encodeCountsKey,
   noAttempts,
   parseAttemptsKey,
 } from '../../../format/fleet/attempts.js'
@@ -53,6 +55,8 @@ const fleet = parseFleetName('accounts')
 type Placed = Fields<'key', 'partitions' | 'partition'> & { readonly entity: EntityName }
 type Timers = { readonly timers: readonly StoredTimer[]; readonly text: string }
 
+type TextAt = { readonly offset: number; readonly text: string } | null
+
 export const messageChecks: Checks = {
   keys({ kind, afterMs, id, entity, key, partitions, partition }: Placed & Fields<'kind' | 'afterMs' | 'id'>) {
     const [isDiscard, bytes] = [kind === 'discard', Buffer.from(key)]
@@ -88,6 +92,17 @@ export const messageChecks: Checks = {
   journals: ({ now, fields, text }: Fields<'text', 'now'> & { fields: Attempts }) =>
     bothWays((given) => encodeAttempts(given, now), decodeAttempts, fields, text),
   invalidJournals: ({ text }: Fields<'text'>) => same(attemptsIn(Buffer.from(text)), noAttempts),
+  counts({
+    key,
+    attempts,
+    counts,
+    fields,
+  }: Fields<'key'> & Record<'attempts' | 'counts', TextAt> & { fields: Attempts }) {
+    const message = { afterMs: 600_000, id: 'a', entity: parseEntityName(fleet, 'eu/acme') }
+    bothWays(encodeCountsKey, (bytes) => parseAttemptsKey(fleet, bytes), message, key)
+    const recordOf = (one: TextAt) => (one ? { offset: BigInt(one.offset), value: Buffer.from(one.text) } : undefined)
+    same(attemptsOf(recordOf(attempts), recordOf(counts)), fields)
+  },
   releases: ({ innerCalls, text }: Fields<'text'> & { innerCalls: Release }) =>
     bothWays<Command>(encodeCommand, decodeCommand, { kind: 'retry', innerCalls }, text),
   marks({ key, fields, text }: Fields<'key' | 'text'> & { fields: Watermark }) {
