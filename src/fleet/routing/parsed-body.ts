@@ -9,28 +9,33 @@ type ParsedRequest = IncomingMessage & { readonly body?: unknown; readonly rawBo
 const jsonType = /^[^;]*[/+]json\s*(;|$)/i
 const formType = /^application\/x-www-form-urlencoded\s*(;|$)/i
 
+/** Whether a body of this `Content-Type` is JSON or a form, which handlers read whole. */
+export function isParsedType(type: string): boolean {
+  return jsonType.test(type) || formType.test(type)
+}
+
 /**
  * The body to send in place of the request's stream, or undefined if the stream can be sent. `given` is the option.
+ * `type` is the `Content-Type` that the owner gets.
  * @throws `CONFIG` if the stream was read and its bytes cannot be rebuilt
  */
-export function parsedBodyOf(request: ParsedRequest, given: unknown): ParsedBody | undefined {
+export function parsedBodyOf(request: ParsedRequest, type: string, given: unknown): ParsedBody | undefined {
   const isTouched = request.readableDidRead || request.readableEnded || request.readableFlowing === true
   if ((given === undefined && !isTouched) || !hasBody(request)) return undefined
   // A parser makes `{}` of a chunked body without a byte.
-  if (request.readableEnded && !request.readableDidRead) return serialised(request, new Uint8Array())
-  if (given !== undefined) return serialised(request, given)
+  if (request.readableEnded && !request.readableDidRead) return serialised(request, type, new Uint8Array())
+  if (given !== undefined) return serialised(request, type, given)
   const { body, rawBody } = request
   if (!request.complete && !request.readableEnded) throw lostBodyError('other code is still reading it')
   if (rawBody instanceof Uint8Array || typeof rawBody === 'string') return asItIs(rawBody)
   if (body === undefined) throw lostBodyError('request.body is not set')
-  if (typeof body === 'string' && jsonType.test(typeOf(request)) && sentLength(request) === undefined) {
+  if (typeof body === 'string' && jsonType.test(type) && sentLength(request) === undefined) {
     throw lostBodyError('request.body may be the JSON text or a string that was parsed from it')
   }
-  return serialised(request, body)
+  return serialised(request, type, body)
 }
 
-function serialised(request: IncomingMessage, body: unknown): ParsedBody {
-  const type = typeOf(request)
+function serialised(request: IncomingMessage, type: string, body: unknown): ParsedBody {
   const isJson = jsonType.test(type)
   if (body instanceof Uint8Array) return asItIs(body)
   // Without its quotes, a parsed JSON string could become an object at the owner. It is shorter than what was sent.
@@ -74,10 +79,6 @@ function isScalar(value: unknown): boolean {
 
 function isRecord(value: unknown): value is Record<string, unknown> {
   return Object.prototype.toString.call(value) === '[object Object]'
-}
-
-function typeOf({ headers }: IncomingMessage): string {
-  return headers['content-type'] ?? ''
 }
 
 /** How many bytes the parser got, if the headers tell. */

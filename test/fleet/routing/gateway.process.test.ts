@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type RequestOptions } from 'node:http'
 import { gzipSync } from 'node:zlib'
 import express, { type Request } from 'express'
-import { fastify } from 'fastify'
+import { type FastifyInstance, type FastifyRequest, fastify } from 'fastify'
 import { expect, test } from 'vitest'
 import { useCluster, withOrders } from '../../support/memory.js'
 import { call, driven, gateway, listen, ownerAndOther } from './http-members.js'
@@ -140,4 +140,51 @@ test("the owner gets the changes of Fastify's hooks and of its `rewriteUrl`", as
   await app.ready()
   await driven(call(`${await listen(app.server)}/acme/me?user=admin`, lines()))
   expect(owner.seen.map((one) => [one.url, endToEnd(one)])).toEqual([['/acme/guest', { host: 'a', 'x-user': 'guest' }]])
+})
+
+const replacing = (headers: IncomingMessage['headers']) => async (request: FastifyRequest) => {
+  request.headers = headers
+}
+
+async function behindFastify(app: FastifyInstance, route: object = {}) {
+  const { owner } = await ownerAndOther()
+  const gate = await gateway('gate')
+  await app.register(async (plugin) => {
+    plugin.all('/*', route, async (request, reply) => {
+      if (await gate.fleet.forward('acme', request.raw, reply.raw, { body: request.body })) void reply.hijack()
+    })
+  })
+  await app.ready()
+  const address = await listen(app.server)
+  return async (options: RequestOptions, body?: string) => {
+    const answer = await driven(call(address, { path: '/acme', ...options }, body))
+    return { ...answer, atOwner: owner.seen.at(-1) as IncomingMessage }
+  }
+}
+
+test.each([
+  ['onRequest', { 'x-user': 'guest', authorization: undefined }],
+  ['preHandler', { 'X-User': 'guest', Authorization: undefined }],
+] as const)("the owner gets the headers that Fastify's %s has assigned", async (hook, headers) => {
+  const ask = await behindFastify(fastify().addHook(hook as 'onRequest', replacing(headers)))
+  expect(endToEnd((await ask(lines())).atOwner)).toEqual({ host: 'a', 'x-user': 'guest' })
+})
+
+test('the owner gets the headers as a validator of Fastify has converted them', async () => {
+  const validatorCompiler = () => () => ({ value: { 'x-user': 7 } })
+  const ask = await behindFastify(fastify(), { schema: { headers: {} }, validatorCompiler })
+  expect((await ask(lines())).atOwner.headers['x-user']).toBe('7')
+})
+
+test('a `rewriteUrl` that only cuts off the start of the path is no mount', async () => {
+  const ask = await behindFastify(fastify({ rewriteUrl: ({ url = '' }) => url.replace('/v1', '') }))
+  expect((await ask({ path: '/v1/acme/b?c' })).atOwner.url).toBe('/acme/b?c')
+})
+
+test("a parsed body is written in the type that Fastify's hook has assigned", async () => {
+  const type = { 'content-type': 'application/json' }
+  const ask = await behindFastify(fastify().addHook('onRequest', replacing(type)))
+  const headers = { 'content-type': 'application/x-www-form-urlencoded' }
+  const { body, atOwner } = await ask({ method: 'POST', headers }, '{"a":1}')
+  expect([body, atOwner.headers]).toMatchObject(['owner:acme:{"a":1}', type])
 })

@@ -82,3 +82,56 @@ test.each([
   expect(output).toMatch(/^UNSUPPORTED /)
   expect(output).toContain(banner)
 })
+
+/** Prints the identity that the owner gets, for each of the gateway's paths. The import of `mandate` may come late. */
+function gatewayProgram(imports: string, appOptions = ''): string {
+  return `import { createServer } from 'node:http'
+    import { fastify } from ${JSON.stringify(projectPath('node_modules/fastify/fastify.js'))}
+    const app = fastify(${appOptions})
+    ${imports}
+    async function main() {
+      const kafka = { brokers: (await startDevBroker()).bootstrap }
+      const server = createServer((request, response) => response.end(request.headers['x-user']))
+      await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve))
+      const fleetOf = (more) => new Fleet({ client: new CoordinationClient({ kafka }), name: 'tenants', ...more })
+      await fleetOf({ address: 'http://127.0.0.1:' + server.address().port }).join()
+      const gate = fleetOf()
+      app.addHook('onRequest', async (request) => void (request.headers = { 'x-user': 'guest' }))
+      app.get('/:way', async ({ raw, params, headers }, reply) => {
+        await gate.forward('acme', raw, reply.raw, params.way === 'given' ? { headers } : {})
+        reply.hijack()
+      })
+      const url = await app.listen({ host: '127.0.0.1', port: 0 })
+      for (const way of ['/plain', '/given']) {
+        const response = await fetch(url + way, { headers: { 'x-user': 'admin' } })
+        console.log(response.ok ? await response.text() : (await response.json()).code)
+      }
+    }
+    main().catch(console.log).then(() => process.exit())`
+}
+
+const gatewayImports = { CoordinationClient: 'mandate', Fleet: 'mandate/fleet', startDevBroker: 'mandate/testing' }
+const importsAs = (line: (name: string, from: string) => string): string =>
+  Object.entries(gatewayImports)
+    .map(([name, from]) => line(name, from))
+    .join('\n')
+
+test.each([
+  ['split ES modules', esm],
+  ['CommonJS', cjs],
+])("a gateway in minified %s sends the headers of Fastify's hooks", { timeout: 120_000 }, async (_, recipe) => {
+  const program = gatewayProgram(importsAs((name, from) => `import { ${name} } from '${from}'`))
+  expect(await outputOf(recipe.replace('--bundle', '--bundle --minify'), program)).toBe('guest\nguest\n')
+})
+
+test.each(['', '{ serverFactory: (route) => createServer((...both) => route(...both)) }'])(
+  'a gateway that is imported after fastify(%s) needs the option headers',
+  { timeout: 120_000 },
+  async (appOptions) => {
+    const program = gatewayProgram(
+      importsAs((name, from) => `const { ${name} } = await import('${from}')`),
+      appOptions,
+    )
+    expect(await outputOf(esm, program)).toBe('CONFIG\nguest\n')
+  },
+)
