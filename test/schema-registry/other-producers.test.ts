@@ -196,27 +196,87 @@ describe('Avro', () => {
   })
 
   test.each([
-    [undefined, 'abc', '\x06abc'],
-    [undefined, '', '\x00'],
-    [undefined, '\x04ab', '\x06\x04ab'],
+    ['prefixed', '', '\x00'],
     ['raw', '\x04ab', '\x04ab'],
     ['prefixed', 'abc', '\x06abc'],
   ])('"bytes" with avroBytes %s stores %j as %j', async (avroBytes, value, body) => {
     const codec = await codecOf('bytes', { avroBytes })
     expect(codec.encode(Buffer.from(value))).toEqual(framed(1, body))
     expect(await codec.decode(framed(1, body))).toEqual(Buffer.from(value))
-    expect(warn).toHaveBeenCalledTimes(avroBytes ? 0 : 1)
   })
 
   test.each(['abc', ''])('"bytes" without a length, as Confluent writes %j, is read', async (value) => {
     expect(await (await codecOf('bytes')).decode(framed(1, value))).toEqual(Buffer.from(value))
   })
 
-  test('"bytes" with a length, as old records have it, is read', async () => {
-    const value = Buffer.alloc(200, 7)
-    expect(await (await codecOf('bytes')).decode(framed(1, avsc.Type.forSchema('bytes').toBuffer(value)))).toEqual(
-      value,
-    )
+  test('"bytes" without avroBytes is not written, nor read if it has two readings', async () => {
+    const codec = await codecOf('bytes')
+    expect(() => codec.encode(Buffer.from('abc'))).toThrow('Set the option avroBytes')
+    const refusal = { code: 'SCHEMA', incompatible: true, message: expect.stringContaining('avroBytes') }
+    for (const body of [Buffer.of(4, 7, 9), Buffer.of(0), avsc.Type.forSchema('bytes').toBuffer(Buffer.alloc(200))]) {
+      await expect(codec.decode(framed(1, body))).rejects.toMatchObject(refusal)
+      await expect(client().decode(framed(1, body))).rejects.toMatchObject(refusal)
+    }
+  })
+
+  describe('a change of unit', () => {
+    const timed = (logicalType: string, type = 'long') => ({ type, logicalType })
+    const [millis, micros] = [timed('timestamp-millis'), timed('timestamp-micros')]
+    const decimal = (scale?: number, more = {}) => ({
+      type: 'bytes',
+      logicalType: 'decimal',
+      precision: 4,
+      scale,
+      ...more,
+    })
+    const fixed = (scale: number) => decimal(scale, { type: 'fixed', name: 'D', size: 2 })
+    const amount = Buffer.of(0, 7)
+    const refusal = { code: 'SCHEMA', incompatible: true, message: expect.stringContaining('in another unit') }
+    class Moment extends avsc.types.LogicalType {
+      override _fromValue = (value: number): Date => new Date(value)
+      override _toValue = (date: unknown): number | undefined => (date instanceof Date ? date.getTime() : undefined)
+      override _resolve = (writer: avsc.Type): unknown =>
+        writer.typeName === 'long' ? this._fromValue : (same: Date) => same
+    }
+
+    test.each<[unknown, unknown, unknown, object?]>([
+      [millis, micros, 7],
+      [timed('local-timestamp-nanos'), timed('local-timestamp-micros'), 7],
+      [timed('time-millis', 'int'), timed('time-micros'), 7],
+      [timed('date', 'int'), millis, 7],
+      [['null', millis], ['null', micros], 7],
+      [millis, ['null', 'string', micros], 7],
+      [{ type: 'array', items: millis }, { type: 'array', items: micros }, [7]],
+      [{ type: 'map', values: millis }, { type: 'map', values: micros }, { k: 7 }],
+      [decimal(2), decimal(3), amount],
+      [decimal(), decimal(2), amount],
+      [decimal(2), timed('big-decimal', 'bytes'), amount],
+      [fixed(2), fixed(3), amount],
+      [millis, micros, 7n, everyLongAsBigInt()],
+      [micros, millis, 7, { logicalTypes: { 'timestamp-millis': Moment } }],
+      [millis, micros, new Date(7), { logicalTypes: { 'timestamp-millis': Moment } }],
+    ])('from %j to %j is refused', async (writer, reader, a, avro = {}) => {
+      await expect(evolved(withA(writer), withA(reader), { a }, { avro })).rejects.toMatchObject(refusal)
+    })
+
+    test('is refused in a field with a default, and where a fixed is used by its name', async () => {
+      const reader = avroRecord('O', {}, { name: 'a', type: micros, default: 0 })
+      await expect(evolved(withA(millis), reader, { a: 7 })).rejects.toMatchObject(refusal)
+      const twice = (scale: number) => avroRecord('P', { a: ['null', fixed(scale)], b: 'D' })
+      await expect(evolved(twice(2), twice(3), { a: null, b: amount })).rejects.toMatchObject({ ...refusal, path: 'b' })
+    })
+
+    test.each<[unknown, unknown, unknown, object?]>([
+      [millis, millis, 7],
+      ['long', micros, 7],
+      [millis, 'long', 7],
+      [['null', millis], ['null', micros], null],
+      [decimal(), decimal(0, { precision: 9 }), amount],
+      [fixed(2), fixed(2), amount],
+      [millis, micros, new Date(7), { logicalTypes: { 'timestamp-millis': Moment, 'timestamp-micros': Moment } }],
+    ])('is none from %j to %j', async (writer, reader, a, avro = {}) => {
+      expect(await evolved(withA(writer), withA(reader, added), { a }, { avro })).toEqual({ a, b: 0 })
+    })
   })
 
   describe('an unknown field', () => {

@@ -31,7 +31,8 @@ const promoted: Readonly<Record<string, readonly string[]>> = {
   ...{ int: ['long', 'float', 'double'], long: ['float', 'double'], float: ['double'] },
   ...{ string: ['bytes'], bytes: ['string'] },
 }
-const logicalTypes: Readonly<Record<string, string>> = { int: 'date', long: 'timestamp-nanos', string: 'uuid' }
+/** Both numbers have one unit, because the codec refuses a change of unit and Java does not. */
+const logicalTypes: Readonly<Record<string, string>> = { int: 'time-millis', long: 'timestamp-millis', string: 'uuid' }
 const namespaces = ['a', 'a', 'a', 'b.c', 'my-db.public.1t']
 
 export function evolvedPair(seed: number): { readonly writer: unknown; readonly reader: unknown } {

@@ -14,7 +14,7 @@ import { avroRecord } from '../../schema-registry/orders.js'
 import type { Decoder } from './fuzz.js'
 
 export function orderSchema(id: number, types: Record<string, unknown>): Schema {
-  return avroSchema(id, compileAvro(avsc.Type as unknown as Avsc, avroRecord('Order', types)), () => undefined)
+  return avroSchema(id, compileAvro(avsc.Type as unknown as Avsc, avroRecord('Order', types)))
 }
 
 const fields = {
