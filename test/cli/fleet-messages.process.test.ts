@@ -100,7 +100,7 @@ test('lists what cannot be decoded, shortens bodies only in the table, and lets 
   await leadership.send({ topic: '__coordination_fleet-odd', messages })
   const asked = await run(`discard odd ${entity} binary -o table --wait-ms 100`)
   expect(asked.stdout).toBe('The owner of e\\u{9b}2J was asked to discard the message binary.\n')
-  expect(asked).toMatchObject({ code: 0, stderr: expect.stringContaining('The outcome is not known') })
+  expect(asked).toMatchObject({ code: 4, stderr: expect.stringContaining('The outcome is not known') })
 
   const [json, table] = await Promise.all([
     run(`messages odd ${entity} -o ndjson`),
@@ -119,18 +119,20 @@ test('lists what cannot be decoded, shortens bodies only in the table, and lets 
   ])
 })
 
-test('says that a message was received while the request to discard it waited', async () => {
+test.each(['one', 'all'])('says that a message ran while the request to discard %s waited', async (kind) => {
   const { promise: isRequested, resolve } = deferred<void>()
   const durable = { initial: () => ({}), partitions: 1, receive: () => isRequested }
-  const fleet = new Fleet({ client, name: 'credits', placement: 'partition', durable })
+  const fleet = new Fleet({ client, name: `credits-${kind}`, placement: 'partition', durable })
   await fleet.join()
-  await (await client.acquire('creditor')).send(fleet.message('acme', 30))
+  await (await client.acquire(`creditor-${kind}`)).send(fleet.message('acme', 30))
   const [message] = (await fleet.messages('acme')).messages
-  const discarding = run(`discard credits acme ${message?.id} --wait-ms 60000`)
+  const command = `discard credits-${kind} acme ${kind === 'all' ? '--all' : message?.id} --wait-ms`
+  const discarding = run(`${command} 60000`)
   await eventually(async () => expect((await fleet.messages('acme')).messages[0]?.isDiscardRequested).toBe(true))
+  expect((await run(`${command} 0`)).code).toBe(4)
   resolve()
   const { code, stdout } = await discarding
-  expect([code, JSON.parse(stdout).outcome]).toEqual([0, 'received'])
+  expect([code, JSON.parse(stdout)]).toMatchObject([1, kind === 'all' ? { received: 1 } : { outcome: 'received' }])
 })
 
 test('counts and lists the messages that lie in another partition than their entity', async () => {
@@ -166,7 +168,10 @@ test('lists a stopped message apart, and advises no refund when it is deleted', 
   expect(JSON.parse(json?.stdout ?? '')).toMatchObject({ total: 0, messages: [], stoppedTotal: 1, stopped })
   expect(table?.stdout).toMatch(/^Stopped messages:\n.*\nacme +back +0 .* 30$/m)
   for (const text of [table?.stderr, shown?.stdout]) expect(text).toContain('Stopped messages: 1.')
-  expect((await run('discard stale acme back --wait-ms 60000 -o table')).stdout).toContain('do not compensate for it')
+  expect(await run('discard stale acme back --wait-ms 60000 -o table')).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('do not compensate for it'),
+  })
   expect([await fleet.messages('acme'), received]).toEqual([{ total: 0, messages: [] }, []])
 })
 

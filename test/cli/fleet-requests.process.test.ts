@@ -29,11 +29,21 @@ test('drain warns of an id that is no member and of the last member, and show te
   const { join, fleet } = await stage()
   await (await join('one', () => new Promise(() => undefined))).open('acme')
   expect((await fleet('drain', 'onw', '--for-good')).stderr).toContain('"onw" is not a member')
-  expect((await fleet('drain', 'one', '--for-good')).stderr).toContain('nobody takes over')
+  expect((await fleet('drain', 'one', '--for-good', '--stop-serving')).stderr).toContain('nobody takes over')
   expect((await fleet('show')).stdout).toContain('one is being decommissioned')
 })
 
-test.each([[[]], [['--for-good']]])(
+test('drain refuses the last member without a choice, and two choices', async () => {
+  const { join, fleet } = await stage()
+  const one = await join('one')
+  const plain = await fleet('drain', 'one', '--wait-ms', '3000')
+  expect([plain.code, plain.stderr]).toEqual([2, expect.stringMatching(/pass --keep-serving.*pass --stop-serving/)])
+  const both = await fleet('drain', 'one', '--keep-serving', '--stop-serving')
+  expect([both.code, both.stderr]).toEqual([2, expect.stringContaining('--keep-serving and --stop-serving cannot')])
+  expect(await one.members()).toMatchObject([{ state: 'live' }])
+})
+
+test.each([[['--stop-serving']], [['--stop-serving', '--for-good']]])(
   'drain %j of the last member ends with 0, and says that nobody serves',
   async (flags) => {
     const { join, fleet, brokers } = await stage()
@@ -47,7 +57,7 @@ test.each([[[]], [['--for-good']]])(
       0,
       expect.stringContaining('It is drained, and nobody serves the entities'),
     ])
-    expect((await fleet('show')).stdout).toContain(flags.length === 0 ? 'Nobody serves the entities' : 'gone')
+    expect((await fleet('show')).stdout).toContain(flags.length === 1 ? 'Nobody serves the entities' : 'gone')
   },
 )
 
@@ -58,7 +68,7 @@ test('drain warns of the last member even if the request is never written', asyn
     { when: ({ request }) => request.api === 'Produce' && request.transactionalId === null, times: Infinity },
     { do: 'answer', errorCode: 29 },
   )
-  const { code, stderr } = await fleet('drain', 'one')
+  const { code, stderr } = await fleet('drain', 'one', '--stop-serving')
   expect(stderr).toContain('no other live member, so nobody takes over')
   expect([code === 0, one.health().isReady]).toEqual([false, true])
 })

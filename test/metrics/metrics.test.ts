@@ -203,7 +203,7 @@ test('a member that was decommissioned is no longer saturated', async () => {
   const { client, fleet } = await join('pod-7', { load: () => 1 })
   collectMetrics({ client, registry })
   await clock.advance(36_000)
-  await clock.settle(fleet.drain('pod-7', { forGood: true }))
+  await clock.settle(fleet.drain('pod-7', { forGood: true, keepServing: false }))
   await clock.advance(11_000)
   expect((await scrape(registry))['mandate_fleet_saturated{fleet="tenants"}'] ?? 0).toBe(0)
 })

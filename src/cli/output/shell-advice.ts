@@ -78,6 +78,8 @@ export const advice: readonly (readonly [words: string, replacement: Replacement
   // Reading and fleets
   ['The option from is', '--from is'],
   ['. To begin at an offset, give read() a list of { partition, offset }', ''],
+  ['set keepServing: true', 'pass --keep-serving'],
+  ['set keepServing: false', 'pass --stop-serving'],
   ['members() and `mandate fleet show` list them', '`mandate fleet show` lists them'],
 ]
 

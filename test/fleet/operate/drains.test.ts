@@ -96,7 +96,7 @@ describe('a drain', () => {
     const link = cluster.link()
     await use(await join('one', { finish: never }, link), 1)
     const operator = operatorOf()
-    await carryOut(operator.drain('one'), 7_000)
+    await carryOut(operator.drain('one', { keepServing: false }), 7_000)
     link.silence()
     await clock.advance(40_000)
     expect((await membersOf(operator))[0]).not.toHaveProperty('blocked')
@@ -110,7 +110,7 @@ describe('a drain', () => {
   test('of the last member releases, and can be taken back afterwards', async () => {
     const one = await join('one', { finish: () => 'saved' })
     await use(one, 1)
-    await carryOut(one.fleet.drain('one'))
+    await carryOut(one.fleet.drain('one', { keepServing: false }))
     expect(await failure(one.fleet.open('t0'))).toMatchObject({ reason: 'full' })
     await carryOut(one.fleet.cancelDrain('one'))
     await open(one, 't0')
@@ -122,7 +122,7 @@ describe('a drain', () => {
     await use(one, 1)
     await open(one)
     const [two, operator] = [await join('two'), operatorOf()]
-    await carryOut(operator.drain('one'))
+    await carryOut(operator.drain('one', { keepServing: false }))
     const leaving = one.fleet.leave()
     await carryOut(operator.cancelDrain('one'), 7_000)
     expect(two.starts).toMatchObject([{ name: 'acme' }])
@@ -139,7 +139,7 @@ describe('a decommission', () => {
     const one = await join('one')
     await use(one, 3)
     const [two, operator] = [await join('two'), operatorOf()]
-    await carryOut(operator.drain('one', { forGood: true }), 2_000)
+    await carryOut(operator.drain('one', { forGood: true, keepServing: false }), 2_000)
     expect(two.starts.map(({ last }) => last?.isClean)).toEqual([true, true, true])
     for (const name of ['t0', 'new']) expect(await failure(one.fleet.open(name))).toMatchObject({ owner: 'two' })
     expect(one.fleet.health()).toMatchObject({ isReady: false, problem: expect.stringMatching('decommissioned') })
@@ -153,9 +153,9 @@ describe('a decommission', () => {
 
   test.each(['drop', 'dropAnswer'] as const)('ends after a %s of its last commit', async (fault) => {
     const one = await join('one')
-    await carryOut(one.fleet.drain('one'))
+    await carryOut(one.fleet.drain('one', { keepServing: false }))
     leaveInDoubt(fault, 'one')
-    await carryOut(one.fleet.drain('one', { forGood: true }), 20_000)
+    await carryOut(one.fleet.drain('one', { forGood: true, keepServing: false }), 20_000)
     expect(await membersOf(operatorOf())).toMatchObject([{ state: 'gone' }])
     expect(await failure(one.fleet.join())).toMatchObject(barred)
   })
@@ -166,7 +166,10 @@ describe('a decommission', () => {
     const [two, operator] = [await join('two'), operatorOf()]
     link.silence()
     if (fate === 'was evicted') await clock.advance(45_000)
-    await carryOut(operator.drain('one', { forGood: true }), fate === 'is evicted later' ? 45_000 : 0)
+    await carryOut(
+      operator.drain('one', { forGood: true, keepServing: false }),
+      fate === 'is evicted later' ? 45_000 : 0,
+    )
     if (fate === 'restarts') await expect(join('one')).rejects.toMatchObject(barred)
     expect((await membersOf(operator))[0]).toMatchObject({ memberId: 'one', state: 'gone' })
     await open(two)
@@ -183,7 +186,7 @@ describe('a decommission', () => {
       const id = `at-${ms}`
       const member = await join(id)
       await carryOut(operator.setWeight(id, 2))
-      await carryOut(operator.drain(id, { forGood: true }), ms)
+      await carryOut(operator.drain(id, { forGood: true, keepServing: false }), ms)
       await race(member, id, operator)
       await carryOut(member.client.close())
     }
@@ -211,7 +214,7 @@ describe('a decommission', () => {
   test('holds for a member that leaves half-way', async () => {
     const one = await join('one')
     await open(one)
-    await carryOut(one.fleet.drain('one', { forGood: true }))
+    await carryOut(one.fleet.drain('one', { forGood: true, keepServing: false }))
     await carryOut(one.fleet.leave())
     expect(await failure(one.fleet.join())).toMatchObject(barred)
   })

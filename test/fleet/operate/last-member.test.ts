@@ -20,10 +20,34 @@ function leadShards(memberId: string, fleet?: Pick<Fleet, 'lead'>): Set<string> 
 }
 
 describe('a drain of the last member', () => {
+  const refusal = { code: 'CONFIG', message: expect.stringMatching(/was not drained.*keepServing: false/) }
+
+  test.each([false, true])('is refused without keepServing, and writes nothing (for good: %s)', async (forGood) => {
+    const one = await join('one')
+    expect(await failure(operatorOf().drain('one', { forGood }))).toMatchObject(refusal)
+    await clock.advance(3_000)
+    expect([standingRequests(), one.fleet.health().isReady]).toEqual([[], true])
+  })
+
+  test('is refused if the other member is asked to drain too, or lacks its shards', async () => {
+    const [operator] = [operatorOf(), await join('one'), await join('two')]
+    await clock.settle(operator.drain('one'))
+    expect(await failure(operator.drain('two'))).toMatchObject(refusal)
+    leadShards('three')
+    await clock.advance(3_000)
+    expect(await failure(operator.drain('three'))).toMatchObject(refusal)
+  })
+
+  test('does not come about by two drains that each saw the other member', async () => {
+    const members = [await join('one'), await join('two')]
+    await carryOut(Promise.all(['one', 'two'].map((id) => operatorOf().drain(id))), 5_000)
+    expect(members.some(({ fleet }) => fleet.health().isReady)).toBe(true)
+  })
+
   test('is warned of, and every process that tails the fleet says that nobody serves', async () => {
     const [one, operator] = [await join('one'), operatorOf()]
     await membersOf(operator)
-    await carryOut(one.fleet.drain('one'))
+    await carryOut(one.fleet.drain('one', { keepServing: false }))
     expect(one.warnings).toEqual([expect.stringContaining("nobody takes over from 'one'")])
     for (const fleet of [one.fleet, operator]) expect(fleet.health().problem).toMatch('Nobody serves the entities')
     await join('two')
@@ -35,7 +59,7 @@ describe('a drain of the last member', () => {
     const operator = operatorOf()
     await join('one')
     expect(await clock.settle(operator.drain('one', { keepServing: true }))).toEqual({})
-    expect(await clock.settle(operator.drain('one'))).toEqual({ unserved: 'the entities' })
+    expect(await clock.settle(operator.drain('one', { keepServing: false }))).toEqual({ unserved: 'the entities' })
     await clock.advance(500)
     expect(await membersOf(operator)).toMatchObject([{ state: 'draining', unserved: 'the entities' }])
     expect(await clock.settle(operator.drain('one', { keepServing: true }))).toEqual({ unserved: 'the entities' })
@@ -43,14 +67,16 @@ describe('a drain of the last member', () => {
     expect((await membersOf(operator))[0]).not.toHaveProperty('unserved')
     // A member that keeps serving still takes the work of others.
     await carryOut(operator.drain('two', { keepServing: true }))
-    expect(await clock.settle(operator.drain('one'))).toEqual({})
+    expect(await clock.settle(operator.drain('one', { keepServing: false }))).toEqual({})
   })
 
   test('of a set of shards shows in the health of a member without that set', async () => {
     leadShards('one')
     const two = await join('two')
     await clock.advance(3_000)
-    expect(await clock.settle(two.fleet.drain('one'))).toEqual({ unserved: "the shards of 'counts'" })
+    expect(await clock.settle(two.fleet.drain('one', { keepServing: false }))).toEqual({
+      unserved: "the shards of 'counts'",
+    })
     await clock.advance(500)
     expect(two.warnings).toEqual([expect.stringContaining("the shards of 'counts'")])
     expect(two.fleet.health()).toMatchObject({ isReady: true, problem: expect.stringMatching("shards of 'counts'") })
@@ -96,14 +122,14 @@ describe('a drain with keepServing', () => {
     expect([one, two].some(({ fleet }) => fleet.health().isReady)).toBe(true)
   })
 
-  test('gives way to a cancellation, and to a later drain without it', async () => {
+  test('gives way to a cancellation, and to a later drain that stops serving', async () => {
     const [one, operator] = [await join('one'), operatorOf()]
     await carryOut(operator.drain('one', { keepServing: true }))
     await carryOut(operator.cancelDrain('one'))
     expect((await membersOf(operator))[0]?.blocked).toBeUndefined()
     await carryOut(operator.drain('one', { forGood: true, keepServing: true }))
     expect(one.fleet.health().isReady).toBe(true)
-    await carryOut(operator.drain('one'), 2_000)
+    await carryOut(operator.drain('one', { keepServing: false }), 2_000)
     expect(await membersOf(operator)).toMatchObject([{ state: 'gone' }])
   })
 

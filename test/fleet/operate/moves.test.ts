@@ -125,7 +125,7 @@ test('forces a shard whose work does not return', async () => {
   const ended = one.led.catch((error: unknown) => error)
   await until(() => one.serving.size === 1)
   const [two, operator] = [lead('two', 1, never), operatorOf('billing')]
-  await carryOut(operator.drain('one', { forGood: true }), 7_000)
+  await carryOut(operator.drain('one', { forGood: true, keepServing: false }), 7_000)
   expect((await membersOf(operator))[0]?.blocked).toBe("'/set/0': its work has not returned")
   await carryOut(operator.move('/set/0', { force: true }), 8_000)
   expect(two.starts).toEqual([0])

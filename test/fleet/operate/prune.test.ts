@@ -13,6 +13,7 @@ import {
   record,
   useCluster,
   values,
+  watchedClient,
   withOrders,
 } from '../../support/memory.js'
 import { carryOut, operatorOf } from './operator.js'
@@ -159,11 +160,40 @@ test("leaves a user's role alone that begins with the fleet's name", async () =>
   expect(await words(operatorOf().prune())).toEqual([])
 })
 
+test.each([
+  ['pod-2', ['pod-2']],
+  ['pod-a', ['pod-a']],
+  ['web', ['web']],
+  ['0', []],
+  ['pod-b', []],
+  ['canary', ['web-canary']],
+  ['pod-', ['pod-2', 'pod-20', 'pod-a', 'pod-ab', 'pod-bc']],
+])('contains %j lifts the bars %j', async (contains, lifted) => {
+  await join('live')
+  const operator = operatorOf()
+  for (const id of ['pod-2', 'pod-20', 'pod-a', 'pod-ab', 'pod-bc', 'web', 'web-canary'])
+    await clock.settle(operator.drain(id, { forGood: true }))
+  const bars = lifted.map((id) => `bar ${id}`)
+  expect(await words(operator.leftovers({ contains }))).toEqual(bars)
+  expect(await words(operator.prune({ bars: true, contains }))).toEqual(bars)
+  if (contains !== 'web') expect(await words(operator.prune({ bars: true, contains }))).toEqual([])
+})
+
+test('contains cuts no number in the name of a note, and warns of what it leaves out', async () => {
+  const old = await join('old', ['eu-trial-1', 'eu-trial-10'])
+  for (const handle of old.handles) await handle.close()
+  const { client, warnings } = watchedClient()
+  const operator = new Fleet({ client, name: 'tenants' })
+  await carryOut(operator.drain('old', { forGood: true, keepServing: false }), 3_000)
+  expect(await words(operator.prune({ notes: true, contains: 'rial-1' }))).toEqual(['note eu-trial-1'])
+  expect(warnings).toContainEqual(expect.stringContaining("left out: 1, such as 'eu-trial-10'"))
+})
+
 test('removes notes and bars only if they are named, and only those that match', async () => {
   const old = await join('old', ['trial-1', 'paying'])
   const operator = operatorOf()
   for (const handle of old.handles) await handle.close()
-  await carryOut(operator.drain('old', { forGood: true }), 3_000)
+  await carryOut(operator.drain('old', { forGood: true, keepServing: false }), 3_000)
   await carryOut(operator.drain('typo', { forGood: true }))
   expect(await words(operator.leftovers())).toEqual(['bar old', 'bar typo', 'note paying', 'note trial-1'])
   expect(await words(operator.prune())).toEqual([])

@@ -27,7 +27,7 @@ test('an open that waits for the last partition to move rejects when the lease e
   const a = await member('a')
   const [held = '', other = ''] = namesIn(3, 2)
   const entity = await clock.settle(a.fleet.open(held))
-  void a.fleet.drain('a').catch(() => undefined)
+  void a.fleet.drain('a', { keepServing: false }).catch(() => undefined)
   await until(() => entity.signal.aborted)
   cluster.rule({ times: Number.POSITIVE_INFINITY, when: () => true }, { do: 'drop' })
   const opening = a.fleet.open(other, { signal: new AbortController().signal })

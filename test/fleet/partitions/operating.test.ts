@@ -194,7 +194,7 @@ describe('a drain', () => {
     await clock.settle(add(a, alice, 1))
     const { client, warnings } = watchedClient()
     const operator = new Fleet({ client, name: 'wallets' })
-    await carryOut(operator.drain('a'), 2_000)
+    await carryOut(operator.drain('a', { keepServing: false }), 2_000)
     expect(warnings).toEqual([expect.stringContaining('No other member can take the partitions')])
     expect(operator.health().problem).toMatch('Nobody serves the partitions')
     expect(await clock.settle(operator.describe(alice))).toEqual({ entity: alice, partition: 0, state: 'vacant' })

@@ -92,7 +92,7 @@ describe('a deploy to a newer shape', () => {
         if (action === 'add' || action === 'replace new') await launch(oldShape + 1)
         if (action === 'replace new' && young !== undefined) await stop(young, pick % 2 === 0)
         if (old === undefined || action === 'add' || action === 'replace new' || action === 'wait') continue
-        if (action === 'drain') await carryOut(old.fleet.drain(old.id))
+        if (action === 'drain') await carryOut(old.fleet.drain(old.id, { keepServing: false }))
         else await stop(old, action.startsWith('crash'))
         if (action.endsWith('restart')) await launch(oldShape, old.id)
       }

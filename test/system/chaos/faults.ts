@@ -257,7 +257,7 @@ async function stepClock(pod: Pod, skewMs: number): Promise<void> {
 
 async function drain(fleets: readonly Fleet[], member: string, ms: number): Promise<void> {
   try {
-    for (const fleet of fleets) await fleet.drain(member)
+    for (const fleet of fleets) await fleet.drain(member, { keepServing: false })
     await delay(ms)
   } finally {
     // A drain whose call failed may have been written.

@@ -175,9 +175,13 @@ export const troubles: readonly Trouble[] = [
   setting('servers', 'refuse', /cannot be reached/),
   setting('servers', 'reset', /broke off/),
   setting('servers', 'hang', /timed out/),
-  ofAllMembers('drained', /Nobody serves/, (service, id) => void service.operator.drain(service.ids[id]).catch(ignore)),
+  ofAllMembers(
+    'drained',
+    /Nobody serves/,
+    (service, id) => void service.operator.drain(service.ids[id], { keepServing: false }).catch(ignore),
+  ),
   ofAllMembers('barred', /decommissioned/, (service, id) => {
-    service.operator.drain(service.ids[id], { forGood: true }).catch(ignore)
+    service.operator.drain(service.ids[id], { forGood: true, keepServing: false }).catch(ignore)
   }),
   ofAllMembers('killed', /Dead members|every eligible member has lost its lease/, (service, id) => service.kill(id)),
   overload,

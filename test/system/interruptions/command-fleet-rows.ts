@@ -221,9 +221,12 @@ const entityRows: readonly Row[] = [
       },
     }),
   },
-  discardRow('mandate fleet discard', (actor, id) =>
-    succeed(actor, () => discardMessage('ledgers', 'alice', id, flags)),
-  ),
+  // No member runs, so the request is written and its outcome is unknown.
+  discardRow('mandate fleet discard', async (actor, id) => {
+    const { status, output, error } = await mandate(actor, () => discardMessage('ledgers', 'alice', id, flags))
+    expect(status, output + error).toBe(4)
+    expect(JSON.parse(output)).toMatchObject({ outcome: 'unknown' })
+  }),
   discardRow('Fleet.discard', (actor, id) => ledgersOf(actor).discard('alice', id)),
   {
     ...common,

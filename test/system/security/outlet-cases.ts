@@ -102,7 +102,7 @@ export function outletCases(broker: () => SecuredBroker): void {
     await audit.userWith([...rightsOf('member'), ...rightsOf('fleet operator')], 'app')
     await audit.owner()
     expect(await exitCodeOf(audit, ['run', role, '--', 'true'])).toBe(0)
-    expect(await exitCodeOf(audit, ['fleet drain', fleet, 'owner', '--wait-ms', '120000'])).toBe(0)
+    expect(await exitCodeOf(audit, ['fleet drain', fleet, 'owner', '--stop-serving', '--wait-ms', '120000'])).toBe(0)
     expect(await exitCodeOf(audit, ['doctor'])).toBe(exitCodes.warnings)
     expect(await exitCodeOf(audit, ['describe', 'foreign'])).toBe(exitCodes.refused)
     expect(await exitCodeOf(audit, ['roles'], wrongPassword)).toBe(exitCodes.refused)

@@ -17,7 +17,8 @@ const topic = '__coordination_fleet'
 export function trustCases(broker: () => SecuredBroker): void {
   test('the operator of one fleet can bar a member of another, unless that has a topic of its own', async () => {
     const config = await new Audit(broker()).userWith(rightsOf('fleet operator'))
-    const bar = (audit: Audit) => audit.fleet(audit.client(config)).drain('owner', { forGood: true })
+    const bar = (audit: Audit) =>
+      audit.fleet(audit.client(config)).drain('owner', { forGood: true, keepServing: false })
     const beside = new Audit(broker())
     const owner = await beside.owner()
     await bar(beside)

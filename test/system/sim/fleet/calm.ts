@@ -248,7 +248,11 @@ async function movesAllToNewcomer(world: FleetWorld): Promise<boolean> {
   const undrained = world.living.filter(
     ({ client: { memberId } }) => memberId !== 'newcomer' && ledger.rowOf(memberId)?.isDraining !== true,
   )
-  await Promise.all(undrained.map((life) => life.operate('drain', (fleet) => fleet.drain(life.client.memberId))))
+  await Promise.all(
+    undrained.map((life) =>
+      life.operate('drain', (fleet) => fleet.drain(life.client.memberId, { keepServing: false })),
+    ),
+  )
   return world.entities.every((entity) => ledger.ownerOf(world.rowOf(entity)) === 'newcomer')
 }
 

@@ -33,7 +33,7 @@ const drain: Fault = (world) => {
   let drained = ''
   const asked = operate(world, 'drain', (fleet, member) => {
     drained = member
-    return fleet.drain(member)
+    return fleet.drain(member, { keepServing: false })
   })
   return asked && (() => operate(world, 'cancelDrain', (fleet) => fleet.cancelDrain(drained)))
 }
