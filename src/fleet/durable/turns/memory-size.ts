@@ -1,9 +1,16 @@
 /** Computes what an update counts in the `MemoryBudget`. Pure. */
+import type { DurableSettings } from '../options.js'
+import type { MethodKey } from './memory-budget.js'
 import type { Update } from './update.js'
 
 /** Returns 0 for a message, because its slot already counts its memory. */
 export function bytesInUse({ caller }: Update, stateBytes: number): number {
   return caller.delivery === undefined ? stateBytes + (caller.call?.inputBytes ?? 0) : 0
+}
+
+/** All updates of a fleet count as one method, because each may pass a new closure. */
+export function methodKeyOf({ caller }: Update, settings: DurableSettings): MethodKey {
+  return caller.call?.code ?? settings
 }
 
 /** Roughly the memory of a decoded state. Small objects take several times as much as their encoded form. */
