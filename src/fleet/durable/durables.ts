@@ -21,6 +21,7 @@ export class Durables {
   readonly store: StateStore
   readonly settings: DurableSettings
   readonly budget: QueueContext['budget']
+  readonly stall: Services['stall']
   /** The runtime that the client was given, which it shares with the other clients of its process. */
   readonly processRuntime: Runtime
   readonly #context: StorageContext & QueueContext
@@ -40,6 +41,7 @@ export class Durables {
     this.store = store
     this.settings = settings
     this.budget = shared.budget
+    this.stall = stall
     this.processRuntime = services.settings.runtime
     this.#context = { ...shared, membership, store }
     this.#services = services

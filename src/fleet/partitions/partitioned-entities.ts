@@ -50,6 +50,7 @@ export class PartitionedEntities<State> extends EntityHost<State> {
     const scheduler = new Scheduler({
       ...{ membership, runtime, store, diagnostics, receive: settings.receive, retry: settings.retry },
       budget: durables.budget,
+      stall: durables.stall,
       settings,
       maxDue: options.maxDue,
       search: searchOf(durables.processRuntime),
