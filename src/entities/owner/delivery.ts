@@ -29,7 +29,7 @@ export function durableOf(host: RunHost): DurableOptions<unknown> {
         ? undefined
         : receive
   }
-  definitions.set(durable, { hasReceive: receive !== undefined, handlerOf })
+  definitions.set(durable, { hasReceive: receive !== undefined, handlerOf, methods: host.behaviour.methods })
   return durable
 }
 

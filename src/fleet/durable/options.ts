@@ -237,6 +237,8 @@ export interface DurableSettings extends MigrationSettings {
   readonly isByPartition: boolean
   /** Set for a definition. Returns the function that its `receive` calls for this body. */
   readonly handlerOf: ((body: unknown) => DurableSettings['receive']) | undefined
+  /** Set for a definition. Warnings look up a method's name in it. */
+  readonly methods: ReadonlyMap<string, unknown> | undefined
   /** Errors then speak of methods, and of the options of `defineEntity`. */
   readonly isDefinition: boolean
   /** A timer's body may be plain data or name a method, so the data must not look like a method. */
@@ -244,8 +246,10 @@ export interface DurableSettings extends MigrationSettings {
 }
 
 /** By the option `durable` that a definition has made for its fleet. */
-export const definitions: WeakMap<object, Pick<DurableSettings, 'handlerOf'> & { readonly hasReceive: boolean }> =
-  new WeakMap()
+export const definitions: WeakMap<
+  object,
+  Pick<DurableSettings, 'handlerOf' | 'methods'> & { readonly hasReceive: boolean }
+> = new WeakMap()
 
 const maxIdLength = 255
 const anId = `a string of 1 to ${maxIdLength} characters`
@@ -317,6 +321,7 @@ export function durableSettingsOf<Stored, Body>(
     cacheBytes,
     isByPartition,
     handlerOf: definitions.get(options)?.handlerOf,
+    methods: definitions.get(options)?.methods,
     isDefinition: definitions.has(options),
     mixesBodies: definitions.get(options)?.hasReceive === true,
   }
