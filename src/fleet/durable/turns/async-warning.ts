@@ -40,8 +40,8 @@ export function trackAsyncTurn(
 
 /** A function's own name may be that of a wrapper, so this asks the definition. */
 function titleOf({ methods }: DurableSettings, code: UserFunction): string {
-  const names = [...(methods ?? [])].filter(([, method]) => method === code).map(([name]) => `'${name}'`)
-  return names.length === 0 ? '`receive`' : `the method ${names.join(' or ')}`
+  const [name] = [...(methods ?? [])].find(([, method]) => method === code) ?? []
+  return name === undefined ? '`receive`' : `the method '${name}'`
 }
 
 function warningOf(title: string, names: EntityNames, code: UserFunction): string {
