@@ -12,6 +12,10 @@ export function releaseAdvice(...names: Names): string {
   return `Check the entities that it calls. If its changes there stand, use ${release('keep')}. If they were undone, use ${release('repeat')}, which does not repeat a call with your own id within idMs`
 }
 
+/** For a message that keeps postponing itself on the stored answer of an inner call. */
+export const pollAdvice =
+  "To ask anew, move the called method to reads, or give the call onRetry: 'repeat'. If the message waits for something else, give the call onRetry: 'keep'"
+
 export function discardAdvice(...operands: readonly [...Names, id: string]): string {
   return `To delete the message, use ${fleetCommand('discard', operands)}, which ends a repeating timer for good`
 }

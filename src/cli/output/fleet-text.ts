@@ -1,7 +1,8 @@
 /** Writes the members and entities of a fleet for people. */
 import { systemRuntime } from '../../base/runtime.js'
+import { pollAdvice } from '../../base/waiting-advice.js'
 import type { EntityStatus, MemberStatus, PlannedMove } from '../../fleet/index.js'
-import { dueEntitiesText, stoppedText, stuckText } from '../../format/fleet/message-report.js'
+import { dueEntitiesText, pollError, stoppedText, stuckText } from '../../format/fleet/message-report.js'
 import { printable } from './printable.js'
 import { tableText } from './results.js'
 import { localTime, nothing } from './status-text.js'
@@ -65,7 +66,11 @@ function messageLines({ memberId, messages }: MemberStatus): readonly string[] {
     `Pending messages of ${memberId}: ${pending}${overdue}.`,
     ...(named === '' ? [] : [`Entities of ${memberId} with the longest queues: ${named}.`]),
     ...(paused > 0 ? [`${waiting}; \`mandate fleet messages\` shows why.`] : []),
-    ...stuckMessages.map((message) => `${stuckText(message)}; \`mandate fleet messages\` shows why.`),
+    ...stuckMessages.map((message) =>
+      message.error === pollError
+        ? `${stuckText(message)}. ${pollAdvice}.`
+        : `${stuckText(message)}; \`mandate fleet messages\` shows why.`,
+    ),
     ...(unnamed > 0 ? [`More stuck entities of ${memberId}: ${unnamed}; use \`mandate fleet messages\`.`] : []),
     ...(stopped > 0 ? [`${memberId}: ${stoppedText(stopped)}; use \`mandate fleet messages\`.`] : []),
   ]

@@ -1,6 +1,6 @@
 /** The report of pending and stuck messages in a member's load row. `golden-vectors/fleet.md` describes it. */
 import { failureText } from '../../base/thrown.js'
-import { discardAdvice, fleetCommand, releaseAdvice } from '../../base/waiting-advice.js'
+import { discardAdvice, fleetCommand, pollAdvice, releaseAdvice } from '../../base/waiting-advice.js'
 import { type ByteReader, byteWriter, readInt64, utf8, writeBytes, writeInt64, writeString } from '../bytes.js'
 import { readName, readText } from '../names.js'
 import { errorTextOf } from './attempts.js'
@@ -17,8 +17,8 @@ export interface StuckMessage {
   /** How many attempts to receive the message have failed, at least. */
   readonly attempts: number
   /**
-   * The name of the last error, such as `TypeError`, or `it is held`. Every fleet can read this report, so only
-   * `Fleet.messages` has the error's text.
+   * The name of the last error, such as `TypeError`, or else `it is held` or `it postpones on a stored answer`. Every
+   * fleet can read this report, so only `Fleet.messages` has the error's text.
    */
   readonly error: string
   /** The code of that error or of its cause, such as `ECONNREFUSED`. Absent if it has none. */
@@ -67,6 +67,8 @@ type DueReport = Pick<MessageReport, 'due' | 'mostDue' | 'paused'>
 
 /** The `error` of a held message. No error's name is reported with a space. */
 export const heldError = 'it is held'
+/** The `error` of a message that seems to poll the stored answer of an inner call. */
+export const pollError = 'it postpones on a stored answer'
 
 const maxMostDue = 5
 const counts = ['pending', 'overdueMs', 'lagMs', 'stuck', 'stopped', 'partitions'] as const
@@ -172,11 +174,14 @@ export function mostDueOf(entities: readonly DueEntity[], most: number = maxMost
 /** A sentence without its full stop, for people. */
 export function stuckText({ attempts, ...message }: StuckMessage): string {
   if (message.error === heldError) return `The message ${messageText(message)} is held`
+  if (message.error === pollError)
+    return `The message ${messageText(message)} keeps postponing itself on the stored answer of an inner call`
   return `The message ${messageText(message)} has failed ${attempts === 1 ? 'once' : `${attempts} times`}: ${failureText(message)}`
 }
 
 /** What the reader of a report can do about its stuck message. It has no full stop. */
 export function stuckAdvice(fleet: string, { entity, id, error }: StuckMessage): string {
+  if (error === pollError) return pollAdvice
   const listing = fleetCommand('messages', [fleet, entity])
   return error === heldError
     ? `${listing} shows why. ${releaseAdvice(fleet, entity)}`

@@ -1,7 +1,9 @@
 /** A message with inner calls that moves between the last release and this build, as in a rolling deploy. */
 import { pathToFileURL } from 'node:url'
 import { beforeAll, beforeEach, expect, test } from 'vitest'
-import { defineEntity, type MethodTurn } from '../../../src/entities/index.js'
+import { internalsOf } from '../../../src/client/internals.js'
+import { type CallOptions, defineEntity, type MethodTurn } from '../../../src/entities/index.js'
+import { endpointOf } from '../../../src/entities/owner/endpoint.js'
 import { CoordinationClient } from '../../../src/index.js'
 import { RequestFailure } from '../../../src/kafka/requests/connection.js'
 import { MemoryNetwork } from '../../../src/testing/memory-network.js'
@@ -10,7 +12,7 @@ import { clock, cluster, useCluster, withDelays } from '../../support/memory.js'
 import { projectPath } from '../../support/project-root.js'
 import { buildOlder, lastRelease, olderPath } from './older-build.js'
 
-const current = { CoordinationClient, defineEntity, MemoryNetwork }
+const current = { CoordinationClient, defineEntity, MemoryNetwork, endpointOf, internalsOf }
 let released: typeof current
 let carrier: { isUp: boolean; parcels: number }
 
@@ -21,7 +23,14 @@ beforeEach(() => {
 beforeAll(async () => {
   await buildOlder(lastRelease)
   const load = (path: string) => import(pathToFileURL(projectPath('build', olderPath(lastRelease, path))).href)
-  const paths = ['src/index.js', 'src/entities/index.js', 'src/testing/memory-network.js', 'src/testing/clock.js']
+  const paths = [
+    'src/index.js',
+    'src/entities/index.js',
+    'src/testing/memory-network.js',
+    'src/testing/clock.js',
+    'src/entities/owner/endpoint.js',
+    'src/client/internals.js',
+  ]
   released = Object.assign({}, ...(await Promise.all(paths.map(load))))
   // The cluster is of this build, so the release has to take its failures for its own.
   const older = await load('src/kafka/requests/connection.js')
@@ -79,4 +88,79 @@ test.each([
   await clock.advance(700_000)
   carrier.isUp = true
   expect(await second.closeAfter(61_000)).toBe('10 for 1')
+})
+
+/** Serves the gate or the order that polls it. The processes of one `network` reach each other, whatever their build. */
+async function pollMember(
+  build: typeof current,
+  network: MemoryNetwork,
+  serves: 'gate' | 'order',
+  options: CallOptions = {},
+) {
+  const common = { partitions: 1, initial: () => ({}) }
+  const Gate = build.defineEntity({ ...common, name: 'gates', methods: { isOpen: async () => carrier.isUp } })
+  const Order = build.defineEntity({
+    ...common,
+    name: 'orders',
+    methods: {
+      place: (_state, _input: undefined, turn: MethodTurn): void => turn.send(Order.message('o').checkout()),
+      async checkout(_state, _input: undefined, turn: MethodTurn): Promise<void> {
+        if (await turn.of(Gate).get('north').isOpen(undefined, options)) carrier.parcels += 1
+        else turn.postpone({ afterMs: 10_000 })
+      },
+    },
+  })
+  const settings = { kafka: cluster, runtime: clock, logger: silentLogger }
+  // `attach` takes only a client of this build, so an idle one lends its end of the network.
+  const lender = new CoordinationClient(settings)
+  network.attach(lender)
+  const client = new build.CoordinationClient(settings)
+  build.endpointOf(build.internalsOf(client), endpointOf(internalsOf(lender)).network)
+  const orders = serves === 'order' ? await clock.settle(Order.serve({ client })) : undefined
+  if (serves === 'gate') await clock.settle(Gate.serve({ client }))
+  return {
+    place: () => clock.settle(Promise.resolve(orders?.get('o').place())),
+    isHealthyAfter: (ms: number) => clock.advance(ms).then(() => orders?.fleet.health().isHealthy),
+    close: () => clock.settle(Promise.all([client.close(), lender.close()])),
+  }
+}
+
+test('a gate of the last release answers each repeated call of this build anew', async () => {
+  const network = new MemoryNetwork()
+  const gate = await pollMember(released, network, 'gate')
+  const order = await pollMember(current, network, 'order', { onRetry: 'repeat' })
+  await order.place()
+  await clock.advance(45_000)
+  carrier.isUp = true
+  expect([await order.isHealthyAfter(15_000), carrier.parcels]).toEqual([true, 1])
+  await order.close()
+  await gate.close()
+})
+
+test('a poll that the last release has stored from a gate of this build ends with the option', async () => {
+  const network = new MemoryNetwork()
+  const gate = await pollMember(current, network, 'gate')
+  const first = await pollMember(released, network, 'order')
+  await first.place()
+  expect(await first.isHealthyAfter(45_000)).toBe(true)
+  await first.close()
+  carrier.isUp = true
+  const second = await pollMember(current, network, 'order', { onRetry: 'repeat' })
+  expect([await second.isHealthyAfter(15_000), carrier.parcels]).toEqual([true, 1])
+  await second.close()
+  await gate.close()
+})
+
+test('the last release runs a stuck poll without a report, and this build then reports it again', async () => {
+  const network = new MemoryNetwork()
+  const gate = await pollMember(current, network, 'gate')
+  const health: unknown[] = []
+  for (const build of [current, released, current]) {
+    const order = await pollMember(build, network, 'order')
+    if (health.length === 0) await order.place()
+    health.push(await order.isHealthyAfter(health.length === 2 ? 15_000 : 45_000))
+    await order.close()
+  }
+  expect(health).toEqual([false, true, false])
+  await gate.close()
 })

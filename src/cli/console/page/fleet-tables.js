@@ -60,6 +60,8 @@ const termColumns = ['Owner', 'Term', 'Since', 'Why']
 const maxTroubles = 5
 /** The `error` by which a member reports a held message. */
 const heldError = 'it is held'
+/** The `error` of a message that seems to poll the stored answer of an inner call. */
+const pollError = 'it postpones on a stored answer'
 const maxStuckMessages = 10
 const maxMessagesBehind = 10
 
@@ -292,6 +294,12 @@ function stuckBanner(fleet, message, queue) {
       ...release('If they were undone:', 'repeat'),
       make('span', 'That command does not repeat a call with your own id within idMs.', 'advice'),
     )
+  }
+  if (message.error === pollError) {
+    const advice =
+      "To ask anew, move the called method to reads, or give the call onRetry: 'repeat'. If the message waits for something else, give the call onRetry: 'keep'."
+    const text = ' keeps postponing itself on the stored answer of an inner call.'
+    return banner('error', ...subject, text, make('span', advice, 'advice'))
   }
   const { error = '', reason } = stored?.error === undefined ? message : stored
   return banner(
