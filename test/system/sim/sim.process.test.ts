@@ -60,7 +60,7 @@ describe('the simulation', () => {
     expect((await runFleetSeed(seed, world)).violations).toEqual([])
   })
 
-  test('accepts a second charge after a kill between a run and the slow commit of its outcomes', async () => {
+  test('charges once after a kill between a run and the slow commit of its outcomes', async () => {
     expect((await runFleetSeed(662, 'calls')).violations).toEqual([])
   })
 

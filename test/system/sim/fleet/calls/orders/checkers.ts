@@ -9,18 +9,11 @@ export interface Facts {
   readonly committed: readonly Entry[]
   /** When all brokers were stopped. */
   readonly kafkaAway: { readonly from: number; readonly until: number } | undefined
-  /** An id can expire so much too early, because the brokers' clocks differ. */
-  readonly spreadMs: number
-  readonly slowCommitMs: number
-  /** The committed records of attempts, with the times of their appends. */
-  readonly attempts: readonly { readonly entity: string; readonly at: number }[]
   readonly counts: Counts
 }
 
 /** An owner has stored the outcomes within so long after their run has ended, unless its commits are slow. */
 const storingMs = 1_000
-/** One commit confirms the failure, and one stores the outcomes. Each may wait for a commit that is under way. */
-const storingCommits = 4
 
 export function violationsOfOrder(order: Order, all: Facts): readonly string[] {
   const { number, by, hasId, charges, reaction } = order
@@ -30,44 +23,57 @@ export function violationsOfOrder(order: Order, all: Facts): readonly string[] {
   return [
     // Nobody releases a held message, so that never ships.
     ...(shipments === 1 ? [] : [`was shipped ${shipments} times`]),
+    ...staleLocks(runs, all.counts),
     ...cardsOf(order).flatMap((card) => wrongCharges(order, card, { ...all, runs, committed })),
-  ].map((violation) => `order ${number} (${by}, ${hasId ? 'id' : 'no id'}, ${charges}, ${reaction}) ${violation}`)
+  ].map(
+    (violation) =>
+      `${all.plan.areCardsBusy ? 'busy ' : ''}order ${number} (${by}, ${hasId ? 'id' : 'no id'}, ${charges}, ${reaction}) ${violation}`,
+  )
 }
 
-/** Only a kill or an outage of Kafka excuses an owner. A shutdown and a handover do not. */
-function mustBeStored({ order, pod, beganAt, endedAt }: Run, facts: Facts): boolean {
-  const { kafkaAway, slowCommitMs, attempts } = facts
+/** Whether the run's outcomes were stored, so that a later run needs no id. A kill or an outage of Kafka may prevent that. */
+function hasStored({ pod, beganAt, endedAt }: Run, { kafkaAway }: Facts): boolean {
   const { killedAt = Number.POSITIVE_INFINITY } = pod
   if (endedAt === undefined || killedAt < endedAt + storingMs) return false
-  // The window of "A crash stores no outcomes" in docs/reference/entities.md: the kill has come before their commit.
-  const isWritten = attempts.some(({ entity, at }) => entity === `order ${order}` && at > endedAt && at <= killedAt)
-  if (!isWritten && killedAt < endedAt + storingCommits * slowCommitMs) return false
   return kafkaAway === undefined || endedAt + storingMs < kafkaAway.from || beganAt > kafkaAway.until
 }
 
-function wrongCharges({ by, hasId, reaction }: Order, card: string, facts: Facts): readonly string[] {
-  const { runs, committed, spreadMs, counts, plan } = facts
+/** A call with `onRetry: 'repeat'` never gets the answer of an earlier run. */
+function staleLocks(runs: readonly Run[], counts: Counts): readonly string[] {
+  const locked = runs.filter(({ lockedAt }) => lockedAt !== undefined)
+  if (locked.length > 1) counts.note('order: locked anew')
+  const stale = locked.find(({ lockedAt = 0, beganAt }) => lockedAt < beganAt)
+  return stale === undefined ? [] : [`worked under a lock that an earlier run took at ${stale.lockedAt?.toFixed(0)}`]
+}
+
+function wrongCharges(order: Order, card: string, facts: Facts): readonly string[] {
+  const { runs, committed } = facts
   const charges = committed.filter((entry) => entry.card === card)
   const informed = runs.filter(({ receipts }) => receipts.has(card))
   if (informed.some(({ receipts }) => charges.every(({ number }) => number !== receipts.get(card))))
     return [`got a result from '${card}' that is not committed`]
-  const stored = informed.find((run) => mustBeStored(run, facts))
-  const kept = charges.findIndex(({ number }) => number === stored?.receipts.get(card))
-  if (stored !== undefined && kept < charges.length - 1)
-    return [`charged '${card}' again, although a run that got entry ${charges[kept]?.number} has ended in order`]
-  const gapsMs = charges.slice(1).map(({ at }, index) => at - (charges[index]?.at ?? 0))
-  if (gapsMs.some((ms) => ms < idMs - spreadMs)) return [`charged '${card}' again within idMs`]
+  if (charges.length !== 1) return [`charged '${card}' ${charges.length} times`]
+  countRepeats(order, informed, charges[0]?.at ?? 0, facts)
+  return []
+}
 
-  if (gapsMs.length > 0) counts.note('order: charged again after idMs, with nothing stored')
-  if (informed[0] !== stored && gapsMs.length === 0) counts.note('order: charged once, though a fault met its storing')
+/** Counts what has kept the later runs from charging again. */
+function countRepeats(order: Order, informed: readonly Run[], chargedAt: number, facts: Facts): void {
+  const { counts, plan } = facts
+  const id = order.hasId ? 'with an id' : 'without an id'
+  const stored = informed.find((run) => hasStored(run, facts))
+  if (informed[0] !== stored) counts.note('order: charged once, though a fault met its storing')
+  if (plan.areCardsBusy && stored !== undefined && stored.beganAt > chargedAt + idMs)
+    counts.note(`order: outlasted ${plan.fault}, ${id}`)
   const last = informed.at(-1)
-  if (stored === undefined || last === undefined || last.beganAt - stored.beganAt < idMs) return []
+  if (stored === undefined || last === undefined || last.beganAt - stored.beganAt < idMs) return
   for (const kind of [
-    by,
-    hasId ? 'with an id' : 'without an id',
-    reaction,
+    order.by,
+    id,
+    order.reaction,
+    ...(order.isPooled ? ['in a pool'] : []),
+    ...(order.isLarge ? ['from a large journal'] : []),
     ...(last.pod === stored.pod ? [] : [`moved by ${plan.fault}`]),
   ])
     counts.note(`order: replayed after idMs, ${kind}`)
-  return []
 }

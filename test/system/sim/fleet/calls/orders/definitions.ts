@@ -23,6 +23,8 @@ export interface Run {
   readonly beganAt: number
   /** By card, the results of its charges. Each is the number of an entry. */
   readonly receipts: Map<string, number>
+  /** When the lock that it has got was taken. */
+  lockedAt?: number
   /** When it has returned, thrown or been aborted. Unset if its process was killed first. */
   endedAt?: number
 }
@@ -50,15 +52,37 @@ export interface Definitions {
   >
   readonly cards: EntityDefinition<
     Account,
-    Record<'charge', Method<number>> & Record<'book', Method<void>> & Record<'poll', Method<boolean>>,
-    { count(state: Readonly<Account>): number }
+    Record<'charge' | 'lock', Method<number>> &
+      Record<'book' | 'touch', Method<void>> &
+      Record<'poll', Method<boolean>> &
+      Record<'ask', Method<Promise<boolean>>>,
+    { count(state: Readonly<Account>): number; statement(state: Readonly<Account>): string }
   >
+}
+
+const workers = 2
+
+/** Each task starts the next, so a task runs in the async context of whichever order has found a worker idle. */
+function poolOf(): (task: () => Promise<void>) => Promise<void> {
+  const tasks: (() => Promise<void>)[] = []
+  let busy = 0
+  const work = async (): Promise<void> => {
+    busy += 1
+    for (let task = tasks.shift(); task !== undefined; task = tasks.shift()) await task()
+    busy -= 1
+  }
+  return (task) =>
+    new Promise((resolve, reject) => {
+      tasks.push(() => task().then(resolve, reject))
+      if (busy < workers) void work()
+    })
 }
 
 export function definitionsOf(stage: Stage, pod: Pod): Definitions {
   const { world, plan } = stage
   const { process } = pod
   const now = (): number => world.clock.monotonicNow()
+  const pool = poolOf()
 
   function enter(state: Account, order: Order, turn: MethodTurn, card?: string): number {
     const entry: Entry = { order: order.number, ...(card && { card }), number: stage.nextEntry(), at: now() }
@@ -80,15 +104,20 @@ export function definitionsOf(stage: Stage, pod: Pod): Definitions {
       const receipt = await card.charge(order, order.hasId ? { id: `order ${order.number}` } : {})
       if (run.endedAt === undefined) run.receipts.set(name, receipt)
     }
-    if (order.charges === 'at once') await Promise.all(cardsOf(order).map(charge))
-    else for (const name of cardsOf(order)) await charge(name)
+    const task = order.isPooled ? (name: string) => pool(() => charge(name)) : charge
+    if (order.asksAnew)
+      run.lockedAt = await turn.of(cards).get(`lock ${order.number}`).lock(order, { onRetry: 'repeat' })
+    if (order.isLarge) await turn.of(cards).get(`card ${order.number}`).statement()
+    if (order.charges === 'at once') await Promise.all(cardsOf(order).map(task))
+    else for (const name of cardsOf(order)) await task(name)
   }
 
   /** Resolves with false if the order has to be postponed. */
   async function ship(order: Order, turn: MethodTurn): Promise<boolean> {
     const carrier = turn.of(cards).get(`carrier ${order.number}`)
     await sleep(process, process.random() * 300)
-    if (order.reaction === 'polls and postpones') return await carrier.poll(order)
+    if (order.reaction === 'polls and postpones')
+      return await (order.asksAnew ? carrier.ask(order, { onRetry: 'repeat' }) : carrier.poll(order))
     if (order.reaction === 'postpones') return stage.isCarrierUp
     if (order.reaction === 'times out' && !stage.isCarrierUp) {
       await aborted(turn.signal)
@@ -141,8 +170,19 @@ export function definitionsOf(stage: Stage, pod: Pod): Definitions {
         state.entries += 1
       },
       poll: (_state: Account, _order: Order) => stage.isCarrierUp,
+      ask: async (_state: Account, _order: Order) => stage.isCarrierUp,
+      lock(state: Account, _order: Order): number {
+        state.entries += 1
+        return now()
+      },
+      touch(state: Account, _order: Order): void {
+        state.entries += 1
+      },
     },
-    reads: { count: ({ entries }: Readonly<Account>) => entries },
+    reads: {
+      count: ({ entries }: Readonly<Account>) => entries,
+      statement: ({ entries }: Readonly<Account>) => String(entries).padEnd(2_000),
+    },
   })
   return { orders, cards }
 }

@@ -19,13 +19,19 @@ export interface Order {
   readonly reaction: 'throws' | 'postpones' | 'times out' | 'passes on an error' | 'polls and postpones'
   /** How it charges: one card, one after a read, or two cards. */
   readonly charges: 'once' | 'after a read' | 'in turn' | 'at once'
+  /** Its charges are tasks of a pool that all orders of the process share. */
+  readonly isPooled?: boolean
+  /** It first takes a lock with `onRetry: 'repeat'`, and its poll is an async method with that option. */
+  readonly asksAnew?: boolean
+  /** It first reads a long statement, so that its journal is large. */
+  readonly isLarge?: boolean
 }
 
 export interface Plan {
   /** From the time at which the orders are due. */
   readonly outageMs: number
   /** A shutdown or a kill hits the process that has run the first order. */
-  readonly fault: 'none' | 'shutdown' | 'kill' | 'newcomer' | 'Kafka away' | 'cards killed'
+  readonly fault: 'none' | 'shutdown' | 'kill' | 'newcomer' | 'Kafka away' | 'cards killed' | 'all killed'
   /** From the first run of an order. */
   readonly faultAfterMs: number
   /** The time until the successor starts, or until Kafka is back. */
@@ -39,6 +45,8 @@ export interface Plan {
   readonly hasMishaps: boolean
   /** Without a policy, the backoff grows to 30 s. */
   readonly pausesMs: readonly number[] | undefined
+  /** A customer keeps calling each card, so that its writes delete the expired ids. */
+  readonly areCardsBusy: boolean
   readonly orders: readonly Order[]
 }
 
@@ -76,6 +84,7 @@ export function planOf(seed: number): Plan {
     hasBank: fault === 'cards killed' || pick(true, false),
     hasMishaps: pick(false, false, true),
     pausesMs: pick(undefined, [300, 4_000], [6_000], [1_000, 1.2 * idMs]),
+    areCardsBusy: false,
     orders: reactions
       .flatMap((reaction) => [true, false].map((hasId) => ({ reaction, hasId })))
       .map((order, number) => ({
@@ -84,6 +93,37 @@ export function planOf(seed: number): Plan {
         by: pick('message', 'timer'),
         charges: pick('once', 'after a read', 'in turn', 'at once'),
       })),
+  }
+}
+
+/** An owner of orders dies only with the cards. Otherwise busy cards may drop the ids of its unstored calls. */
+const faultsAtBusyCards: readonly Plan['fault'][] = ['shutdown', 'all killed', 'Kafka away', 'none', 'all killed']
+
+/** The plan of a seed's second story. Each gap outlasts `idMs`, and each retry comes soon after it. */
+export function busyPlanOf(seed: number): Plan {
+  const random = seededRandom(seed ^ 0x1f83d9ab)
+  const pick = pickerOf(random)
+  return {
+    outageMs: (1.2 + random() / 2) * idMs,
+    fault: faultsAtBusyCards[seed % faultsAtBusyCards.length] ?? 'none',
+    faultAfterMs: random() * pick(100, 500, 500, checkoutTimeoutMs),
+    gapMs: (1.2 + random()) * idMs,
+    keepsId: pick(true, false),
+    members: pick(1, 1, 2),
+    hasBank: pick(true, false),
+    hasMishaps: false,
+    pausesMs: pick([300, 2_000], [2_000]),
+    areCardsBusy: true,
+    orders: reactions.map((reaction, number) => ({
+      reaction,
+      number,
+      hasId: pick(true, false),
+      by: pick('message', 'timer'),
+      charges: pick('once', 'after a read', 'in turn', 'at once'),
+      isPooled: pick(true, true, false),
+      asksAnew: pick(true, false),
+      isLarge: pick(true, false, false),
+    })),
   }
 }
 

@@ -1,58 +1,42 @@
 /**
- * The story of orders, which ends each seed of the world `calls`. Messages and timers charge by inner calls, and then
- * cannot ship for longer than `idMs`. The story has its own cluster and one fault, so that the judge knows what excuses
- * a second charge.
+ * The two stories of orders, which end each seed of the world `calls`. Messages and timers charge by inner calls, and
+ * then cannot ship for longer than `idMs`. Each story has its own cluster and one fault, so that nothing excuses a
+ * second charge.
  */
 import { sleep } from '../../../../../../src/base/runtime.js'
-import { LogCopy } from '../../../log-copy.js'
-import { committedIn, textOf } from '../../ledger.js'
-import { entityOf } from '../../lifecycle/log.js'
-import { fleetTopic } from '../../names.js'
-import { FleetWorld, slowCommitMs } from '../../world.js'
+import { FleetWorld } from '../../world.js'
 import { committedEntries } from '../payments/history.js'
 import { type Pod, Pods } from '../pods.js'
 import { type Facts, violationsOfOrder } from './checkers.js'
 import { type Definitions, definitionsOf, type Entry, type Run, type Stage } from './definitions.js'
-import { leaseMs, orderMs, type Plan, partitions, planOf } from './plan.js'
+import { busyPlanOf, cardsOf, leaseMs, orderMs, type Plan, planOf } from './plan.js'
 
 const stepMs = 1_000
 /** The members have shared the partitions by then. */
 const sharingMs = 4_000
 /** This wait covers the outage, the longest gap, and two of the longest backoffs. */
 const restMs = 120_000
+/** The pause between two calls of the customer to a busy card. */
+const touchMs = 3_000
+/** After all were killed, the bank is back so much earlier than the orders, and the customer's calls come first. */
+const bankAheadMs = 1_500
 
-export async function violationsOfOrders({ kind, setting, story, counts }: FleetWorld): Promise<readonly string[]> {
-  if (kind !== 'calls') return []
-  const plan = planOf(setting.seed)
+export async function violationsOfOrders(world: FleetWorld): Promise<readonly string[]> {
+  if (world.kind !== 'calls') return []
+  const { seed } = world.setting
+  return [...(await violationsOfPlan(world, planOf(seed))), ...(await violationsOfPlan(world, busyPlanOf(seed)))]
+}
+
+async function violationsOfPlan({ kind, setting, story, counts }: FleetWorld, plan: Plan): Promise<readonly string[]> {
   const world = new FleetWorld(setting.seed, kind, { leaseMs })
   world.tell(`orders on a new cluster: ${JSON.stringify({ ...plan, orders: undefined })}`)
   const shop = new Shop(world, plan)
   await shop.run()
   const { runs, kafkaAway } = shop
   const committed = committedEntries<Entry>(world)
-  const facts: Facts = {
-    plan,
-    runs,
-    kafkaAway,
-    committed,
-    counts,
-    spreadMs: world.brokerClocks.spreadMs,
-    slowCommitMs: slowCommitMs(world.setting),
-    attempts: committedAttempts(world),
-  }
+  const facts: Facts = { plan, runs, kafkaAway, committed, counts }
   story.push(...world.story)
   return [...world.history.violations, ...plan.orders.flatMap((order) => violationsOfOrder(order, facts))]
-}
-
-function committedAttempts({ cluster, brokerClocks, clock }: FleetWorld): Facts['attempts'] {
-  const topic = `${fleetTopic}-orders`
-  const log = new LogCopy(cluster, brokerClocks, [{ topic, partitions }])
-  log.gather()
-  const bornAt = clock.wallNow() - clock.monotonicNow()
-  return Array.from({ length: partitions }, (_, partition) => committedIn(log.of(topic, partition)))
-    .flat()
-    .filter(({ key, value }) => value !== null && textOf(key).startsWith('/a/'))
-    .map(({ key, appendedAt }) => ({ entity: entityOf(textOf(key)), at: appendedAt - bornAt }))
 }
 
 class Shop implements Stage {
@@ -62,6 +46,8 @@ class Shop implements Stage {
   isCarrierUp = false
   kafkaAway: Facts['kafkaAway']
   readonly #pods: Pods<keyof Definitions>
+  /** The first processes that serve the orders. */
+  readonly #members: Pod[] = []
   /** The process that serves only the cards. */
   #bank: Pod | undefined
   #entries = 0
@@ -78,7 +64,7 @@ class Shop implements Stage {
     // The network between the processes has no mishaps then.
     world.isWhole = true
     for (let member = 0; member < plan.members; member++)
-      this.#pods.start(plan.hasBank ? ['orders'] : ['orders', 'cards'])
+      this.#members.push(this.#pods.start(plan.hasBank ? ['orders'] : ['orders', 'cards']))
     if (plan.hasBank) this.#bank = this.#pods.start(['cards'])
     await this.#place()
     world.isWhole = !plan.hasMishaps
@@ -108,10 +94,24 @@ class Shop implements Stage {
   async #place(): Promise<void> {
     const { clock, setting } = this.world
     const customer = this.#pods.start([])
-    const orders = definitionsOf(this, customer).orders.connect({ client: customer.client, secret: setting.secret })
+    const [definitions, options] = [definitionsOf(this, customer), { client: customer.client, secret: setting.secret }]
+    const orders = definitions.orders.connect(options)
     await clock.advance(sharingMs)
     await clock.settle(Promise.all(this.plan.orders.map((order) => orders.get(`order ${order.number}`).place(order))))
-    customer.process.kill()
+    if (!this.plan.areCardsBusy) return customer.process.kill()
+    const cards = definitions.cards.connect(options)
+    for (const order of this.plan.orders)
+      for (const card of cardsOf(order)) void keepCalling(customer, () => cards.get(card).touch(order))
+  }
+
+  async #killAll(): Promise<void> {
+    const { gapMs, keepsId } = this.plan
+    const bank = this.#bank
+    for (const pod of this.#members.concat(bank ?? [])) this.#pods.kill(pod)
+    await sleep(this.world.clock, gapMs)
+    if (bank !== undefined) this.#pods.succeed(bank, keepsId)
+    await sleep(this.world.clock, bankAheadMs)
+    for (const pod of this.#members) this.#pods.succeed(pod, keepsId)
   }
 
   async #strike(owner: Pod): Promise<void> {
@@ -119,6 +119,7 @@ class Shop implements Stage {
     const { fault, faultAfterMs, gapMs, keepsId } = this.plan
     await sleep(clock, faultAfterMs)
     if (fault === 'none') return
+    if (fault === 'all killed') return await this.#killAll()
     if (fault === 'newcomer') return void this.#pods.succeed(owner, false)
     if (fault === 'Kafka away') {
       this.kafkaAway = { from: clock.monotonicNow(), until: clock.monotonicNow() + gapMs }
@@ -130,4 +131,13 @@ class Shop implements Stage {
     await sleep(clock, gapMs)
     this.#pods.succeed(pod, keepsId)
   }
+}
+
+/** It ends with its process. A call that fails in an outage is not retried. */
+async function keepCalling({ process }: Pod, call: () => Promise<unknown>): Promise<never> {
+  for (;;)
+    await call().then(
+      () => sleep(process, touchMs),
+      () => sleep(process, 100),
+    )
 }
