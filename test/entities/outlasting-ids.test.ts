@@ -116,6 +116,19 @@ test.each(charges)(
   },
 )
 
+test('the own ids of equal calls outlast an outage after which the calls come in another order', async () => {
+  const items = ['hat', 'scarf']
+  const world = await shop((turn) => Promise.all(items.map((id) => turn.of(Bank).get('ann').deposit(5, { id }))))
+  const first = await world.start()
+  await world.order()
+  killProcess(first)
+  items.reverse()
+  await clock.advance(outageMs)
+  await world.start([Bank])
+  await world.start([Orders])
+  expect(await world.result()).toEqual(once)
+})
+
 test('an id outlasts two outages with a call between them', async () => {
   const world = await shop((turn) => turn.of(Bank).get('ann').deposit(10))
   const first = await world.start()
