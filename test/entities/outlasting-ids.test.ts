@@ -1,6 +1,7 @@
 /** An order's charge has committed, and an outage that outlasts `idMs` cuts the order off. */
 import { expect, test } from 'vitest'
 import type { MethodTurn } from '../../src/entities/types.js'
+import { gracefulShutdown } from '../../src/index.js'
 import { warningsTo } from '../support/logger.js'
 import { clock, cluster, pause, until } from '../support/memory.js'
 import { killProcess, startProcess, useProcesses } from '../support/memory-processes.js'
@@ -192,6 +193,29 @@ test.each([
   await world.traffic()
   world.state.isCheckDown = false
   expect(await world.result(35_000)).toEqual({ paid: 20, isDone: true, isWarned: true })
+})
+
+test.each([
+  ['a message', false, undefined, outageMs],
+  ['a timer with an own id', true, 'order-1', outageMs],
+  ['a message that is back within idMs', false, undefined, 0],
+])('a shutdown cuts off the call of %s, and only a second charge warns', async (_, isTimer, id, downMs) => {
+  const slowly = script(async (account) => {
+    await pause(1_200)
+    account.balance += 10
+  })
+  const world = await shop((turn) => {
+    world.state.charged += 1
+    return turn.of(Bank).get('ann').run(slowly, { id })
+  })
+  await world.start([Bank])
+  const orders = await world.start([Orders])
+  await world.order(isTimer)
+  await clock.settle(gracefulShutdown({ client: orders.client, signals: [] })())
+  await clock.advance(downMs)
+  await world.traffic()
+  await world.start([Orders])
+  expect(await world.result()).toEqual(downMs === 0 ? once : { paid: 20, isDone: true, isWarned: true })
 })
 
 test('an idle entity still knows the call when only its caller was down', async () => {

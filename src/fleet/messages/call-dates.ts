@@ -4,6 +4,7 @@
  */
 import type { Attempts } from '../../format/fleet/attempts.js'
 import type { PendingMessage } from '../durable/store/due-messages.js'
+import type { CallKind } from '../durable/turns/update.js'
 import type { Membership } from '../member/membership.js'
 
 /** As in `Delivery`. */
@@ -13,9 +14,7 @@ export interface FirstRun {
 }
 
 /** When an earlier owner may have made a message's calls, on the brokers' clock. Undefined if it has made none. */
-interface EarlierRun {
-  readonly ofDerivedIds: number | undefined
-  readonly ofOwnIds: number | undefined
+interface EarlierRun extends Readonly<Record<CallKind, number | undefined>> {
   /** Set if that run may have ended without storing its outcomes. The dates then hold for all attempts of this term. */
   readonly mayBeUnstored: boolean
 }
@@ -45,24 +44,26 @@ export class CallDates {
     if (ref.dueAt >= this.#beganAt || this.#earlierRuns.has(id)) return
     const hasFailed = before.failures > 0
     const followsDeath = this.#isAfterDeath && this.#clock.brokerNow() < this.#beganAt + takeoverMs
-    if (isNamed && !hasFailed && !followsDeath) return
+    if (isNamed && !hasFailed && !followsDeath && before.journal === undefined) return
     const mayBeUnstored = hasFailed || this.#isAfterDeath
     const ranAt = mayBeUnstored ? ref.dueAt : this.#beganAt
     const { until = Number.POSITIVE_INFINITY } = before.postponed ?? {}
     // A later round has new derived ids. A dead owner can have used them only if the round's pause had ended.
     const resumedAt = this.#isAfterDeath && until < this.#beganAt ? until : undefined
     this.#earlierRuns.set(id, {
-      ofDerivedIds: round === 0 ? ranAt : resumedAt,
-      ofOwnIds: round === 0 || attempt > 1 ? ranAt : resumedAt,
+      derived: round === 0 ? ranAt : resumedAt,
+      own: round === 0 || attempt > 1 ? ranAt : resumedAt,
+      // A handover may have cut the call off long before this term began.
+      open: ref.dueAt,
       mayBeUnstored,
     })
   }
 
-  ageOf(messageId: string, callId: string, isOwnId: boolean, isFirstRun: boolean): number {
+  ageOf(messageId: string, callId: string, kind: CallKind, isFirstRun: boolean): number {
     const [now, earlier] = [this.#clock.brokerNow(), this.#earlierRuns.get(messageId)]
-    const inherited = isFirstRun || earlier?.mayBeUnstored ? earlier : undefined
+    const inherited = isFirstRun || kind === 'open' || earlier?.mayBeUnstored ? earlier : undefined
     const dates = this.#dates.get(messageId) ?? new Map<string, number>()
-    const date = dates.get(callId) ?? (isOwnId ? inherited?.ofOwnIds : inherited?.ofDerivedIds) ?? now
+    const date = dates.get(callId) ?? inherited?.[kind] ?? now
     if (dates.size < maxDatedCalls) this.#dates.set(messageId, dates.set(callId, date))
     return now - date
   }

@@ -99,7 +99,7 @@ describe('the age of an inner call', () => {
     log.setCounts(message, { ...noAttempts, failures })
     world.now += 5_000
     if (mayHaveRun) log.trackFirstRun(message, { attempt: 1, round: 0 })
-    expect(log.ageOfCall(message, 'pay', false, mayHaveRun)).toBe(ageMs)
+    expect(log.ageOfCall(message, 'pay', 'derived', mayHaveRun)).toBe(ageMs)
   })
 
   test.each<[string, number, number | undefined, PendingMessage, Partial<Attempts>]>([
@@ -114,12 +114,12 @@ describe('the age of an inner call', () => {
     log.setCounts(message, { ...noAttempts, ...before })
     log.trackFirstRun(message, { attempt: 1, round: before.postponed?.count ?? 0 })
     world.now += 700_000
-    expect(log.ageOfCall(message, 'pay', false, false)).toBe(ageMs)
+    expect(log.ageOfCall(message, 'pay', 'derived', false)).toBe(ageMs)
   })
 
   test('begins anew when a forgotten message id is used again', () => {
     const { log, world } = setUp()
-    const ages = () => [a, b].map((message) => log.ageOfCall(message, 'pay', false, false))
+    const ages = () => [a, b].map((message) => log.ageOfCall(message, 'pay', 'derived', false))
     ages()
     world.now += 7
     expect(ages()).toEqual([7, 7])
