@@ -1,11 +1,14 @@
 /** An order's charge has committed, and an outage that outlasts `idMs` cuts the order off. */
 import { expect, test } from 'vitest'
+import { internalsOf } from '../../src/client/internals.js'
 import type { MethodTurn } from '../../src/entities/types.js'
+import { sendCommand } from '../../src/fleet/operate/command.js'
+import type { EntityName } from '../../src/format/fleet/names.js'
 import { gracefulShutdown } from '../../src/index.js'
 import { warningsTo } from '../support/logger.js'
 import { clock, cluster, pause, until } from '../support/memory.js'
 import { killProcess, startProcess, useProcesses } from '../support/memory-processes.js'
-import { Account, type Accounts, defineAccount, leaseMs, network, script, useAccounts } from './accounts.js'
+import { Account, type Accounts, defineAccount, leaseMs, network, script, stateTopic, useAccounts } from './accounts.js'
 
 useProcesses()
 useAccounts()
@@ -128,6 +131,71 @@ test('the own ids of equal calls outlast an outage after which the calls come in
   await world.start([Bank])
   await world.start([Orders])
   expect(await world.result()).toEqual(once)
+})
+
+test.each([
+  ['postpones', (turn: MethodTurn) => turn.postpone({ afterMs: 500 })],
+  [
+    'fails after an unchanged call',
+    async (turn: MethodTurn) => {
+      await turn.of(Bank).get('gate').echo('closed')
+      throw new Error('The gate is closed')
+    },
+  ],
+])('an own id outlasts an outage after which its message first %s', async (_, detour) => {
+  let detours = 0
+  const world = await shop(async (turn) =>
+    detours-- > 0 ? detour(turn) : turn.of(Bank).get('ann').deposit(10, { id: 'order-1' }),
+  )
+  const first = await world.start()
+  await world.order()
+  killProcess(first)
+  detours = 2
+  await clock.advance(outageMs)
+  await world.start([Bank])
+  await world.traffic()
+  await world.start([Orders])
+  expect(await world.result()).toEqual(once)
+  expect(detours).toBe(-1)
+})
+
+test('a poll with an own id gets a new answer if it waits for longer than idMs', async () => {
+  const answers: unknown[] = []
+  const balance = script((account) => account.balance)
+  const world = await shop(async (turn) => {
+    answers.push(await turn.of(Bank).get('ann').run(balance, { id: 'poll' }))
+    if (answers.length === 1) turn.postpone({ afterMs: outageMs })
+  })
+  await world.start()
+  await world.order()
+  await clock.settle(world.ann.deposit(10))
+  await world.result(outageMs + leaseMs)
+  expect(answers).toEqual([0, 10])
+})
+
+test('an expired own id takes effect after an operator has said repeat, also behind a postponement', async () => {
+  const steps = ['undo', 'postpone']
+  const world = await shop(async (turn) => {
+    const [step, ann] = [steps.shift(), turn.of(Bank).get('ann')]
+    if (step === 'postpone') return turn.postpone({ afterMs: 2 * leaseMs })
+    await ann.deposit(10, { id: 'order-1' })
+    if (step !== 'undo') return
+    await ann.withdraw(10)
+    world.state.charged += 1
+    throw new Error('The carrier is down')
+  })
+  await world.start([Bank])
+  const orders = await world.start([Orders])
+  await world.order()
+  await clock.advance(outageMs)
+  expect(steps).toEqual(['postpone'])
+  const place = { topic: stateTopic, partition: 0, entity: 'order' as EntityName }
+  await clock.settle(sendCommand(internalsOf(orders.client), place, { kind: 'retry', innerCalls: 'repeat' }, {}))
+  await until(() => steps.length === 0, leaseMs)
+  await clock.advance(1_000)
+  killProcess(orders)
+  await world.start([Orders])
+  expect((await world.result(4 * leaseMs)).paid).toBe(10)
 })
 
 test('an id outlasts two outages with a call between them', async () => {

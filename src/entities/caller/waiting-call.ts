@@ -56,11 +56,11 @@ export interface Attempt extends Flight {
 
 export function requestOf(first: WaitingCall): CallRequest {
   if (first.state === firstState) return first
-  const { entity, method, input, call, id, deadline, trace, within } = first
+  const { entity, method, input, call, id, deadline, trace, firstDigest, within } = first
   const { isInDoubt, hasCalled, newId } = first.state
   // An origin tells the next owner that its run may be a repeat.
   const origin = first.origin ?? (hasCalled || newId !== undefined ? call : undefined)
-  return { entity, method, input, call: newId ?? call, id, deadline, isInDoubt, trace, origin, within }
+  return { entity, method, input, call: newId ?? call, id, deadline, isInDoubt, trace, origin, firstDigest, within }
 }
 
 export function whenEnded(call: WaitingCall, callback: () => void): void {
