@@ -426,6 +426,7 @@ def journals():
         ("held back", {"retryAt": NEW_YEAR + 15000}, {"calls": [unknown]}, 15000),
         ("a poll of a stored answer", {"postponed": {"count": 4, "until": NEW_YEAR + 5000}}, {"calls": [{**change, "result": "false", "waits": 3}], "polled": "accounts/ann"}, 5000),
         ("a poll with an own id", {}, {"calls": [{"key": call_key("isOpen", "", "order-1", 0), "waits": 0}]}, 0),
+        ("after a release with repeat", {"postponed": {"count": 3, "firstRound": 2, "until": NEW_YEAR + 5000}}, {"calls": [unknown]}, 5000),
     ):
         pauses = {field: value for field, value in more.items() if field != "retryAt"}
         ends = [more.get("retryAt", 0), *(pause.get("nextAt", pause.get("until")) for pause in pauses.values())]

@@ -129,9 +129,9 @@ describe('the age of an inner call', () => {
 
   test("is kept for a message's first 100 calls", () => {
     const { log, world } = setUp()
-    for (let call = 1; call <= 101; call++) log.ageOfCall(a, String(call), false, false)
+    for (let call = 1; call <= 101; call++) log.ageOfCall(a, String(call), 'derived', false)
     world.now += 7
-    expect(['1', '100', '101'].map((id) => log.ageOfCall(a, id, false, false))).toEqual([7, 7, 0])
+    expect(['1', '100', '101'].map((id) => log.ageOfCall(a, id, 'derived', false))).toEqual([7, 7, 0])
   })
 })
 
