@@ -64,6 +64,13 @@ describe('the simulation', () => {
     expect((await runFleetSeed(662, 'calls')).violations).toEqual([])
   })
 
+  test.each([4300015, 4300035])(
+    'warns of a second charge after a shutdown has cut off the first, seed %i',
+    async (seed) => {
+      expect((await runFleetSeed(seed, 'calls')).violations).toEqual([])
+    },
+  )
+
   test('gives up a frozen broker that is removed while the coordinator is busy', async () => {
     expect((await runOutageSeed(2574)).violations).toEqual([])
   })

@@ -9,6 +9,8 @@ export interface Facts {
   readonly committed: readonly Entry[]
   /** When all brokers were stopped. */
   readonly kafkaAway: { readonly from: number; readonly until: number } | undefined
+  /** Whether an owner has warned of a second charge. It limits those warnings, so one may stand for several. */
+  readonly hasWarned: boolean
   readonly counts: Counts
 }
 
@@ -52,9 +54,23 @@ function wrongCharges(order: Order, card: string, facts: Facts): readonly string
   const informed = runs.filter(({ receipts }) => receipts.has(card))
   if (informed.some(({ receipts }) => charges.every(({ number }) => number !== receipts.get(card))))
     return [`got a result from '${card}' that is not committed`]
+  if (followsCutOffCall(card, charges, facts)) return []
   if (charges.length !== 1) return [`charged '${card}' ${charges.length} times`]
   countRepeats(order, informed, charges[0]?.at ?? 0, facts)
   return []
+}
+
+/**
+ * The window of "What the library cannot see" in docs/reference/entities.md. A shutdown has aborted a run that awaited
+ * the first charge, nobody ran the order for `idMs`, and the busy card has dropped the id. The next owner must warn.
+ */
+function followsCutOffCall(card: string, [first, second, third]: readonly Entry[], facts: Facts): boolean {
+  if (!facts.plan.areCardsBusy || first === undefined || second === undefined || third !== undefined) return false
+  const [cut, next] = facts.runs.slice(facts.runs.findLastIndex(({ beganAt }) => beganAt <= first.at))
+  if (cut?.pod.isStopping !== true || !cut.isAborted || next === undefined || next.beganAt < first.at + idMs)
+    return false
+  const isHeard = facts.runs.some(({ receipts }) => receipts.get(card) === first.number)
+  return !isHeard && facts.hasWarned
 }
 
 /** Counts what has kept the later runs from charging again. */

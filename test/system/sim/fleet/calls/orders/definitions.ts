@@ -27,6 +27,8 @@ export interface Run {
   lockedAt?: number
   /** When it has returned, thrown or been aborted. Unset if its process was killed first. */
   endedAt?: number
+  /** Set if its signal has aborted before its end. */
+  isAborted?: boolean
 }
 
 /** The parts of a story of orders that its methods use. */
@@ -131,6 +133,7 @@ export function definitionsOf(stage: Stage, pod: Pod): Definitions {
   async function checkout(state: Account, order: Order, turn: MethodTurn): Promise<void> {
     const run: Run = { order: order.number, pod, beganAt: now(), receipts: new Map() }
     const end = (): void => {
+      run.isAborted ??= turn.signal.aborted
       run.endedAt ??= now()
     }
     turn.signal.addEventListener('abort', end)

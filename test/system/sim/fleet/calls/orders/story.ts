@@ -1,7 +1,7 @@
 /**
  * The two stories of orders, which end each seed of the world `calls`. Messages and timers charge by inner calls, and
- * then cannot ship for longer than `idMs`. Each story has its own cluster and one fault, so that nothing excuses a
- * second charge.
+ * then cannot ship for longer than `idMs`. Each story has its own cluster and one fault, so that the judge knows
+ * what excuses a second charge.
  */
 import { sleep } from '../../../../../../src/base/runtime.js'
 import { FleetWorld } from '../../world.js'
@@ -34,7 +34,8 @@ async function violationsOfPlan({ kind, setting, story, counts }: FleetWorld, pl
   await shop.run()
   const { runs, kafkaAway } = shop
   const committed = committedEntries<Entry>(world)
-  const facts: Facts = { plan, runs, kafkaAway, committed, counts }
+  const hasWarned = world.story.some((line) => line.includes('may have taken effect twice'))
+  const facts: Facts = { plan, runs, kafkaAway, committed, hasWarned, counts }
   story.push(...world.story)
   return [...world.history.violations, ...plan.orders.flatMap((order) => violationsOfOrder(order, facts))]
 }
