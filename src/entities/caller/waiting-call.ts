@@ -24,9 +24,9 @@ export interface WaitingCall extends CallRequest, Waiting<WaitingCall> {
   readonly outer: { readonly run: MethodRun; readonly inner: InnerCall; readonly endsAt: number } | undefined
   /** In the brokers' time. It is `expired` until this process knows that time. */
   deadline: number
-  /** What its attempts have shown so far. */
+  /** The facts that the call's attempts have shown so far. */
   state: CallState
-  /** What it waits for now. The header of `caller.ts` lists the transitions. */
+  /** The step that the call waits in. The header of `caller.ts` lists the transitions. */
   phase: CallPhase
   /** Each is called when the call ends. */
   onEnd: (() => void)[] | undefined

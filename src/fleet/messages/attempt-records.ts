@@ -27,7 +27,7 @@ export interface AttemptsWrite {
 }
 
 interface LargeJournal {
-  /** It covers `held` too, because an owner that knows no record of counts must see a hold. */
+  /** The digest covers `held` too, because an owner that knows no record of counts must see a hold. */
   readonly digest: string
   readonly bytes: number
   /** Set until a record with these calls is committed. */
