@@ -424,8 +424,9 @@ def journals():
         ("paused by a policy", {"policy": {"step": 1, "error": "503", "nextAt": NEW_YEAR + 60000}}, {"calls": [unknown]}, 60000),
         ("postponed", {"postponed": {"count": 1, "until": NEW_YEAR + 5000}}, {"calls": [unknown]}, 5000),
         ("held back", {"retryAt": NEW_YEAR + 15000}, {"calls": [unknown]}, 15000),
-        ("a poll of a stored answer", {"postponed": {"count": 4, "until": NEW_YEAR + 5000}}, {"calls": [{**change, "result": "false", "waits": 3}], "polled": "accounts/ann"}, 5000),
+        ("a poll of a stored answer", {"postponed": {"count": 4, "firstRound": 0, "until": NEW_YEAR + 5000}}, {"calls": [{**change, "result": "false", "waits": 3}], "polled": "accounts/ann"}, 5000),
         ("a poll with an own id", {}, {"calls": [{"key": call_key("isOpen", "", "order-1", 0), "waits": 0}]}, 0),
+        ("postponed since its first round", {"postponed": {"count": 1, "firstRound": 0, "until": NEW_YEAR + 5000}}, {"calls": [unknown]}, 5000),
         ("after a release with repeat", {"postponed": {"count": 3, "firstRound": 2, "until": NEW_YEAR + 5000}}, {"calls": [unknown]}, 5000),
     ):
         pauses = {field: value for field, value in more.items() if field != "retryAt"}

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { internalsOf } from '../../src/client/internals.js'
 import type { MethodTurn } from '../../src/entities/types.js'
 import { sendCommand } from '../../src/fleet/operate/command.js'
+import { utf8 } from '../../src/format/bytes.js'
 import type { EntityName } from '../../src/format/fleet/names.js'
 import { gracefulShutdown } from '../../src/index.js'
 import { warningsTo } from '../support/logger.js'
@@ -196,6 +197,32 @@ test('an expired own id takes effect after an operator has said repeat, also beh
   killProcess(orders)
   await world.start([Orders])
   expect((await world.result(4 * leaseMs)).paid).toBe(10)
+})
+
+test.each([
+  ['at once', ['undo']],
+  ['behind a postponement', ['undo', 'postpone']],
+])('an expired own id takes effect after an owner of 2.0 has stored a repeat, %s', async (_, steps) => {
+  const world = await shop(async (turn) => {
+    const [step, ann] = [steps.shift(), turn.of(Bank).get('ann')]
+    if (step === 'postpone') return turn.postpone({ afterMs: 500 })
+    await ann.deposit(10, { id: 'order-1' })
+    if (step !== 'undo') return
+    await ann.withdraw(10)
+    world.state.charged += 1
+    throw new Error('The carrier is down')
+  })
+  await world.start([Bank])
+  const orders = await world.start([Orders])
+  await world.order()
+  await clock.advance(outageMs)
+  await clock.settle(gracefulShutdown({ client: orders.client, signals: [] })())
+  const key = cluster.committed(stateTopic).find((one) => String(one.key).startsWith('/a/'))?.key ?? null
+  const released = '{"version":0,"failures":1,"caused":1,"deaths":0,"unfinished":0,"postponed":{"count":1},"cutOff":1}'
+  cluster.append(stateTopic, 0, { records: [{ key, value: utf8(released), headers: [], timestamp: 0n }] })
+  await world.start([Orders])
+  expect(await world.result()).toMatchObject({ paid: 10, isDone: true })
+  expect(steps).toEqual([])
 })
 
 test('an id outlasts two outages with a call between them', async () => {

@@ -215,7 +215,7 @@ describe('an announcement', () => {
     expect(stored(a)).toEqual(noAttempts)
     log.keep(a, { journal: undefined, hasNewIds: true })
     await log.withdraw()
-    expect(stored(a).postponed).toEqual({ count: 1 })
+    expect(stored(a).postponed).toEqual({ count: 1, firstRound: 0 })
   })
 })
 
