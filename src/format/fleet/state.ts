@@ -89,15 +89,20 @@ const unshapedStart = utf8(`{"version":${formatVersion},`)
 /** Limits the work of a load. An entity with the most ids allowed has fewer id records. */
 export const maxIdRecords = 10_000_000
 
-/** Each message asks for its topic, and the same string then spares later checks and lookups their work. */
-let lastTopic: { coordinationTopic?: string; fleet?: string; topic: string } = { topic: '' }
+/**
+ * The topics that were last built, newest first. Each message asks for its topic when it is made and when it is sent,
+ * with different coordination topics. The same string then spares later checks and lookups their work.
+ */
+let lastTopics: readonly { coordinationTopic: string; fleet: string; topic: string }[] = []
+const maxLastTopics = 8
 
 /** @throws `CONFIG` if the result is no name of a Kafka topic. */
 export function stateTopic(coordinationTopic: string, fleet: FleetName): string {
-  if (lastTopic.fleet === fleet && lastTopic.coordinationTopic === coordinationTopic) return lastTopic.topic
+  for (const last of lastTopics)
+    if (last.fleet === fleet && last.coordinationTopic === coordinationTopic) return last.topic
   const topic = stateTopicPrefix(coordinationTopic) + fleet
   if (/^[a-zA-Z0-9._-]{1,249}$/.test(topic)) {
-    lastTopic = { coordinationTopic, fleet, topic }
+    lastTopics = [{ coordinationTopic, fleet, topic }, ...lastTopics.slice(0, maxLastTopics - 1)]
     return topic
   }
   const message = `The fleet's name is part of its state topic's name, ${JSON.stringify(topic)}; use a-z A-Z 0-9 . _ - and at most 249 characters in all`
@@ -191,10 +196,18 @@ export function decodeIdsRecord(bytes: Uint8Array): StoredIds {
   return { ids: idsIn(document), ...clocksIn(document) }
 }
 
+/** Printable ASCII without the two characters that JSON escapes. */
+const needsNoEscapes = /^[ !#-[\]-~]*$/
+
+/** Each write of a state encodes all ids of its header again, and the test takes half the time of `JSON.stringify`. */
+function quoted(id: string): string {
+  return needsNoEscapes.test(id) ? `"${id}"` : JSON.stringify(id)
+}
+
 function idsText(ids: readonly StoredId[], clocks: WriteClocks | undefined): string {
   let text = ''
   for (const { id, ageMs, answer } of ids) {
-    text += `${text === '' ? '' : ','}[${JSON.stringify(id)},${ageMs}${answer === undefined ? '' : `,${answer}`}]`
+    text += `${text === '' ? '' : ','}[${quoted(id)},${ageMs}${answer === undefined ? '' : `,${answer}`}]`
   }
   const columns = columnText(ids, 'fingerprints', 'digest') + columnText(ids, 'origins', 'origin')
   return `"ids":[${text}]${columns}${clocks === undefined ? '' : `,"clocks":[${clocks.member},${clocks.broker}]`}`
