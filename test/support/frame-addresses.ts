@@ -1,5 +1,5 @@
 /**
- * Replaces the broker addresses in a response's body, so that a client goes on through the proxy: Metadata v0-v12 and
+ * Replaces the broker addresses in a response's body, so that a client goes on through the proxy: Metadata v0-v13 and
  * FindCoordinator v0-v6. Everything else in the bytes stays as it was.
  *
  * Produce from v10 and Fetch from v16 can name a new leader in tagged fields (KIP-951); neither this project nor kafkajs
@@ -26,7 +26,7 @@ export async function redirectAddresses(
   body: Buffer,
   redirect: Redirect,
 ): Promise<Buffer> {
-  if (apiKey === apiKeys.Metadata && apiVersion <= 12) return await redirectMetadata(apiVersion, body, redirect)
+  if (apiKey === apiKeys.Metadata && apiVersion <= 13) return await redirectMetadata(apiVersion, body, redirect)
   if (apiKey === apiKeys.FindCoordinator && apiVersion <= 6)
     return await redirectCoordinators(apiVersion, body, redirect)
   throw new Error(`The proxy cannot redirect addresses in version ${apiVersion} of API ${apiKey}`)

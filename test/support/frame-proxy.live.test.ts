@@ -96,8 +96,8 @@ describe('redirected addresses', () => {
   })
 
   test('a version that it does not know is refused', async () => {
-    await expect(redirectAddresses(apiKeys.Metadata, 13, Buffer.alloc(0), redirect)).rejects.toThrow(
-      'cannot redirect addresses in version 13 of API 3',
+    await expect(redirectAddresses(apiKeys.Metadata, 14, Buffer.alloc(0), redirect)).rejects.toThrow(
+      'cannot redirect addresses in version 14 of API 3',
     )
   })
 })

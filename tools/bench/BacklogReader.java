@@ -3,6 +3,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -15,7 +16,12 @@ public final class BacklogReader {
     ObjectMapper json = new ObjectMapper();
     JsonNode setup = json.readTree(arguments[0]);
     List<TopicPartition> input = List.of(new TopicPartition(setup.get("topic").asText(), 0));
-    Map<String, Object> config = Map.of("bootstrap.servers", setup.get("bootstrap").asText(), "isolation.level", "read_committed");
+    Map<String, Object> config = new HashMap<>(Map.of("bootstrap.servers", setup.get("bootstrap").asText(), "isolation.level", "read_committed"));
+    if (setup.has("fetchBytes")) {
+      config.put("max.partition.fetch.bytes", setup.get("fetchBytes").asInt());
+      // The system's socket buffer grows as needed, where Kafka's default stays at 64 kB.
+      config.put("receive.buffer.bytes", -1);
+    }
     String header = setup.path("header").textValue();
     BufferedReader commands = new BufferedReader(new InputStreamReader(System.in));
     for (String line; (line = commands.readLine()) != null; ) {

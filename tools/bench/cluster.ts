@@ -6,18 +6,21 @@ import { startCluster } from '../brokers/cluster.js'
 import { brokersAvailability, namedBrokers } from '../brokers/requirements.js'
 import type { Bench, Measure, WarmCluster } from './measure.js'
 
+interface ClusterOptions {
+  readonly nodes?: 1 | 3 | undefined
+  readonly delayMs?: number | undefined
+  /** Whether the brokers keep Kafka's default of `add.partitions.to.txn.retry.backoff.ms`. Default false. */
+  readonly hasDefaultRetries?: boolean
+}
+
 const warmUpClients = 8
 
 /** Brokers that have run a thousand transactions or more: their first ones take several times as long. */
-export async function warmCluster(
-  { nodes, delayMs }: { readonly nodes?: 1 | 3 | undefined; readonly delayMs?: number | undefined },
-  signal: AbortSignal,
-): Promise<WarmCluster> {
+export async function warmCluster(options: ClusterOptions, signal: AbortSignal): Promise<WarmCluster> {
+  const { nodes } = options
   const named = nodes === undefined ? namedBrokers() : undefined
   const cluster =
-    named === undefined
-      ? await start(nodes ?? 1, delayMs, signal)
-      : { brokers: named, [Symbol.asyncDispose]: async () => {} }
+    named === undefined ? await start(options, signal) : { brokers: named, [Symbol.asyncDispose]: async () => {} }
   try {
     // The first client creates the topics.
     await runTransactions(cluster.brokers, 1, signal)
@@ -52,14 +55,17 @@ export async function* withBenches(
   }
 }
 
-async function start(nodes: 1 | 3, delayMs: number | undefined, signal: AbortSignal): Promise<WarmCluster> {
+async function start(
+  { nodes = 1, delayMs, hasDefaultRetries }: ClusterOptions,
+  signal: AbortSignal,
+): Promise<WarmCluster> {
   const availability = brokersAvailability()
   if (!availability.available) {
     throw new Error(`Cannot start a Kafka: ${availability.missing}. Or name a cluster for tests in KAFKA_BROKERS`)
   }
   const overrides = {
     // The broker retries for the Java client while the last transaction is being finished, by default after 20 ms. The other clients retry by themselves.
-    'add.partitions.to.txn.retry.backoff.ms': '1',
+    ...(hasDefaultRetries ? {} : { 'add.partitions.to.txn.retry.backoff.ms': '1' }),
     // Kafka's default, with which the cleaner handles a million keys in one pass.
     'log.cleaner.dedupe.buffer.size': '134217728',
   }

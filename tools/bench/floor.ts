@@ -123,9 +123,10 @@ export class BareMember {
     await this.#commit(term, leaseTombstone(term.role, this.#incarnation, systemRuntime))
   }
 
-  /** Commits a record of the user's. */
-  async write(term: BareTerm, value: Uint8Array): Promise<void> {
-    await this.#commit(term, { key: null, value, headers: [], timestamp: BigInt(Date.now()) })
+  /** Commits `length` records of the user's in one batch. */
+  async write(term: BareTerm, value: Uint8Array, length = 1): Promise<void> {
+    const record = { key: null, value, headers: [], timestamp: BigInt(Date.now()) }
+    await this.#commit(term, ...Array<ProducedRecord>(length).fill(record))
   }
 
   /** The end of the log. */
@@ -174,7 +175,7 @@ export class BareMember {
   }
 
   /** The three requests of a transaction. */
-  async #commit(term: BareTerm, record: ProducedRecord): Promise<number> {
+  async #commit(term: BareTerm, ...records: ProducedRecord[]): Promise<number> {
     const identity = { transactionalId: term.role, ...term.idAndEpoch }
     const topics = [{ topic: this.#topic, partitions: [0] }]
     const coordinator = this.#coordinatorOf(term.role)
@@ -185,7 +186,8 @@ export class BareMember {
       if (errorCode === 0) break
       if (!passing.has(errorCode)) throw refused('AddPartitionsToTxn', errorCode)
     }
-    await this.#produce(term.role, term.idAndEpoch, term.sequence++, record)
+    await this.#produce(term.role, term.idAndEpoch, term.sequence, ...records)
+    term.sequence += records.length
     const producedAt = performance.now()
     const ended = await this.#connection.request(
       coordinator,
@@ -201,9 +203,9 @@ export class BareMember {
     transactionalId: string | null,
     idAndEpoch: ProducerIdAndEpoch,
     baseSequence: number,
-    record: ProducedRecord,
+    ...records: ProducedRecord[]
   ): Promise<void> {
-    const batch = { ...idAndEpoch, baseSequence, transactional: transactionalId !== null, records: [record] }
+    const batch = { ...idAndEpoch, baseSequence, transactional: transactionalId !== null, records }
     const topics = [{ topic: this.#topic, partitions: [{ partition: 0, batch }] }]
     const request = { api: 'Produce', transactionalId, timeoutMs, topics } as const
     const response = await this.#connection.request(this.#leader, 'work', request, soon())

@@ -10,12 +10,15 @@ export interface Headline {
   readonly better: 'lower' | 'higher'
   /** Each is a subject or its start, and perhaps a label. */
   readonly rivals: readonly (readonly [subject: string, label?: string])[]
+  /** The start of a row that sends only the requests. It stands beside mandate's figure, and is no rival. */
+  readonly floor?: string
 }
 
 const stores = [['etcd'], ['ZooKeeper'], ['PostgreSQL'], ['redlock, not fenced', 'unfenced Redis']] as const
-const clients = [['Java client'], ['stock kafkajs', 'kafkajs']] as const
+const floor = 'the requests alone'
 const allClients = [
-  ...clients,
+  ['Java client'],
+  ['stock kafkajs', 'kafkajs'],
   ['@platformatic/kafka', 'Platformatic'],
   ['@confluentinc/kafka-javascript', 'Confluent'],
 ] as const
@@ -28,16 +31,18 @@ const comparisons: readonly Headline[] = [
   { measure: 'acquire', title: 'Acquiring a free role', better: 'lower', rivals: stores },
   { measure: 'kill', title: 'Failover after SIGKILL, 6 s leases', better: 'lower', rivals: stores },
   { measure: 'held-roles', title: 'Leading 200 roles, 6 s leases', better: 'lower', rivals: stores },
-  { measure: 'write-one', title: 'One fenced write', better: 'lower', rivals: writers },
-  { measure: 'write-512-200b', title: 'Fenced writes, 512 in flight', better: 'higher', rivals: writers },
+  { measure: 'write-one', title: 'One fenced write', better: 'lower', rivals: writers, floor },
+  { measure: 'write-512-200b', title: 'Fenced writes, 512 in flight', better: 'higher', rivals: writers, floor },
   {
     measure: 'write-512-200b',
     variant: { subject: 'mandate, one send', chart: 'write-one-send' },
     title: '512 messages in one send',
     better: 'higher',
     rivals: allClients,
+    floor,
   },
   { measure: 'read-backlog', title: 'Reading a backlog', better: 'higher', rivals: allClients },
+  { measure: 'read-distant', title: 'Reading a backlog, 5 ms of network', better: 'higher', rivals: allClients },
   ...['gzip', 'snappy', 'lz4', 'zstd'].map(
     (codec): Headline => ({
       measure: `read-small-${codec}`,
@@ -46,7 +51,7 @@ const comparisons: readonly Headline[] = [
       rivals: allClients,
     }),
   ),
-  { measure: 'shard-throughput', title: 'Read, transform and write', better: 'higher', rivals: clients },
+  { measure: 'shard-throughput', title: 'Read, transform and write', better: 'higher', rivals: allClients },
   { measure: 'call-remote-one', title: 'One remote call', better: 'lower', rivals: callers },
   { measure: 'call-remote-all', title: 'CPU time per call, 256 in flight', better: 'lower', rivals: callers },
   { measure: 'durable-one', title: 'One update of an entity', better: 'lower', rivals: [postgresql] },

@@ -1,4 +1,4 @@
-/** Each round reads the same backlog of one partition from its start. mandate and the Java client have their default settings. */
+/** Each round reads the same backlog of one partition from its start. mandate has its default settings. */
 import zlib from 'node:zlib'
 import { CoordinationClient } from '../../src/index.js'
 import { runJava, startMeasuredJava } from '../../test/support/java.js'
@@ -7,15 +7,19 @@ import { makeBacklog } from './backlog.js'
 import { check, shrunk } from './durable/accounts.js'
 import { cpuUs } from './durable/callers.js'
 import { type Bench, loadLibrary, type Measure, type Subject } from './measure.js'
+import type { Network } from './network.js'
 import { oncePerRun } from './once-per-run.js'
 import { placeOn } from './place.js'
+import { Remote } from './remote.js'
 import type { Valued } from './rivals/node-clients.js'
 import {
   confluentReader,
+  type FetchMiB,
   kafkajsReader,
   type NodeReader,
   platformaticReader,
   type Reading,
+  type Source,
 } from './rivals/node-readers.js'
 import { missingJava } from './writes.js'
 
@@ -41,7 +45,20 @@ interface Filled {
   readonly records: number
 }
 
+/** A kind of backlog, and the way to it. */
+interface Shape {
+  /** Shapes with the same name share their topic. */
+  readonly backlog: string
+  readonly fill: (bench: Bench) => Promise<Filled>
+  readonly tuning: keyof FetchMiB
+  /** What a proxy adds to each round trip between the client and a broker. Default: there is no proxy. */
+  readonly roundTripMs?: number
+  readonly missingForKafkajs?: (() => string | undefined) | undefined
+}
+
 const valueBytes = 200
+const mebibyte = 1024 * 1024
+const javaFetchMiB: FetchMiB = { near: 4, distant: 4, smallBatches: 1 }
 
 async function timed(records: number, read: Reading['read']): Promise<Pass> {
   let [left, bytes, ms] = [records, 0, 0]
@@ -67,11 +84,11 @@ async function mandate({ brokers, library }: Bench, { topic, records }: Filled):
   }
 }
 
-async function rival(reader: NodeReader, { brokers }: Bench, { topic, records }: Filled): Promise<Reader> {
+async function rival(reader: NodeReader, source: Source): Promise<Reader> {
   return {
     async pass() {
-      const reading = await reader.connect(brokers, topic, records)
-      const pass = await timed(records, reading.read)
+      const reading = await reader.connect(source)
+      const pass = await timed(source.records, reading.read)
       await reading.close()
       return pass
     },
@@ -79,7 +96,10 @@ async function rival(reader: NodeReader, { brokers }: Bench, { topic, records }:
   }
 }
 
-async function java({ brokers }: Bench, setup: Filled & { readonly header?: string }): Promise<Reader<Pass & CpuPass>> {
+async function java(
+  { brokers }: Bench,
+  setup: Filled & { readonly header?: string; readonly fetchBytes?: number },
+): Promise<Reader<Pass & CpuPass>> {
   const child = await startMeasuredJava('tools/bench/BacklogReader', { bootstrap: brokers.join(), ...setup })
   return {
     pass: async () => (await child.ask({})).value as Pass & CpuPass,
@@ -91,37 +111,42 @@ async function java({ brokers }: Bench, setup: Filled & { readonly header?: stri
 }
 
 /** All subjects read the one topic that `fill` makes. */
-function backlogMeasure(
-  name: string,
-  title: string,
-  fill: (bench: Bench) => Promise<Filled>,
-  missingForKafkajs?: () => string | undefined,
-): Measure {
+function backlogMeasure(name: string, title: string, shape: Shape): Measure {
+  const { backlog, fill, tuning, roundTripMs, missingForKafkajs } = shape
   const subject = (row: string, open: (bench: Bench, filled: Filled) => Promise<Reader>): Subject => ({
     name: row,
     missing: missingJava,
     async open(bench) {
-      const filled = await oncePerRun(bench, `${name} ${bench.brokers.join()}`, () => fill(bench))
-      const reader = await open(bench, filled)
+      const filled = await oncePerRun(bench, `${backlog} ${bench.brokers.join()}`, () => fill(bench))
+      const network = roundTripMs === undefined ? undefined : new Remote<Network>('network', { roundTripMs })
+      const brokers = (await network?.ask('addressesOf', bench.brokers)) ?? bench.brokers
+      const reader = await open({ ...bench, brokers }, filled)
       return {
         async round() {
           const { bytes, ms } = await reader.pass()
           check('The number of bytes read', bytes, filled.records * valueBytes)
           return [(filled.records / ms) * 1_000]
         },
-        close: async () => void (await reader.close()),
+        async close() {
+          await reader.close()
+          await network?.[Symbol.asyncDispose]()
+        },
       }
     },
   })
   const rivalSubject = (reader: NodeReader, missing?: () => string | undefined): Subject => ({
-    ...subject(reader.name, (bench, filled) => rival(reader, bench, filled)),
+    ...subject(reader.name, ({ brokers }, filled) =>
+      rival(reader, { brokers, ...filled, fetchBytes: reader.fetchMiB[tuning] * mebibyte }),
+    ),
     missing: () => missingJava() ?? missing?.() ?? reader.missing(),
   })
   const subjects = [
     rivalSubject(kafkajsReader, missingForKafkajs),
     rivalSubject(platformaticReader),
     rivalSubject(confluentReader),
-    subject('Java client, read_committed', java),
+    subject('Java client, read_committed', (bench, filled) =>
+      java(bench, { ...filled, fetchBytes: javaFetchMiB[tuning] * mebibyte }),
+    ),
     { ...subject('mandate', mandate), usesLibrary: true },
   ]
   return { name, title, unit: 'records/s', better: 'higher', warmUpRounds: 2, rounds: 5, subjects }
@@ -143,15 +168,22 @@ async function smallBatches(bench: Bench, codec: string): Promise<Filled> {
 
 const missingZstd = (): string | undefined => ('zstdDecompress' in zlib ? undefined : 'Node.js 22.15 or newer')
 
+const large: Shape = { backlog: 'large batches', fill: largeBatches, tuning: 'near' }
+
 export const backlogMeasures: readonly Measure[] = [
-  backlogMeasure('read-backlog', 'Read a backlog of a million records of 200 bytes', largeBatches),
+  backlogMeasure('read-backlog', 'Read a backlog of a million records of 200 bytes', large),
+  backlogMeasure('read-distant', 'Read a backlog of a million records of 200 bytes, with round trips of 5 ms', {
+    ...large,
+    tuning: 'distant',
+    roundTripMs: 5,
+  }),
   ...['gzip', 'snappy', 'lz4', 'zstd'].map((codec) =>
-    backlogMeasure(
-      `read-small-${codec}`,
-      `Read a backlog of 100,000 records of 200 bytes, 2 in each batch, ${codec}`,
-      (bench) => smallBatches(bench, codec),
-      codec === 'zstd' ? missingZstd : undefined,
-    ),
+    backlogMeasure(`read-small-${codec}`, `Read a backlog of 100,000 records of 200 bytes, 2 in each batch, ${codec}`, {
+      backlog: `small batches, ${codec}`,
+      fill: (bench) => smallBatches(bench, codec),
+      tuning: 'smallBatches',
+      missingForKafkajs: codec === 'zstd' ? missingZstd : undefined,
+    }),
   ),
 ]
 

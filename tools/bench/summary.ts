@@ -15,6 +15,8 @@ export interface Standing extends Headline {
   readonly unit: string
   readonly ours: Samples
   readonly others: readonly Rival[]
+  /** The median of the row `floor`. */
+  readonly bare: number | undefined
 }
 
 interface Rival {
@@ -61,7 +63,7 @@ ${standings.map((standing) => `![${standing.title}](${fileOf(standing)})`).join(
 
 /** Throws if a row of the headline has no figures. */
 export function standingOf(headline: Headline, figures: readonly Figures[]): Standing {
-  const { measure, variant, better, rivals } = headline
+  const { measure, variant, better, rivals, floor } = headline
   const { unit = '', rows = [] } = figures.find(({ name }) => name === measure) ?? {}
   const rowOf = (start: string): Samples => {
     const row = rows.find(({ subject }) => subject.startsWith(start))
@@ -77,10 +79,10 @@ export function standingOf(headline: Headline, figures: readonly Figures[]): Sta
     const { median } = rowOf(subject)
     return { label, value: median, place: placeOf(median) }
   })
-  return { ...headline, unit, ours, others }
+  return { ...headline, unit, ours, others, bare: floor === undefined ? undefined : rowOf(floor).median }
 }
 
-function lineOf({ title, unit, ours: { min, median, p99, max, runs }, others }: Standing): string {
+function lineOf({ title, unit, ours: { min, median, p99, max, runs }, others, bare }: Standing): string {
   const range = runs === 1 ? 'one sample' : `${readable(min)}–${readable(max)} in ${runs} samples`
   const spread = p99 === null ? range : `p99 ${readable(p99)}`
   const cells = places.map((place) =>
@@ -89,7 +91,8 @@ function lineOf({ title, unit, ours: { min, median, p99, max, runs }, others }: 
       .map(({ label, value }) => `${label} ${readable(value)}`)
       .join(', '),
   )
-  return `|${title}|**${readable(median)} ${unit}** (${spread})|${cells.join('|')}|`
+  const floor = bare === undefined ? '' : `; bare requests ${readable(bare)}`
+  return `|${title}|**${readable(median)} ${unit}** (${spread})${floor}|${cells.join('|')}|`
 }
 
 function fileOf({ measure, variant }: Standing): string {

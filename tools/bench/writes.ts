@@ -11,6 +11,7 @@ import type { CoordinationClient, GuardedMessage, Leadership } from '../../src/i
 import { startMeasuredJava } from '../../test/support/java.js'
 import { kafkaAt } from '../../test/support/kafkajs.js'
 import { brokersAvailability } from '../brokers/requirements.js'
+import { warmCluster } from './cluster.js'
 import { BareMember } from './floor.js'
 import { type Bench, loadLibrary, type Measure, type OpenSubject, type Subject } from './measure.js'
 import { type Place, placeOn } from './place.js'
@@ -218,7 +219,7 @@ function requestsAlone(load: Load): Subject {
       const value = randomBytes(load.bytes)
       return await inTransactions(
         load,
-        repeating(() => member.write(term, value)),
+        repeating(() => member.write(term, value, load.inFlight)),
         async () => member.close(),
       )
     },
@@ -247,7 +248,7 @@ function manyInFlight(inFlight: number, bytes: number): Measure {
       ...clients(load),
       // Only mandate writes headers by default.
       javaClient({ ...load, hasHeaders: true }),
-      ...(bytes < 1_000 ? [] : [mandate(load, 'stampRecords: false')]),
+      ...(bytes < 1_000 ? [requestsAlone(load)] : [mandate(load, 'stampRecords: false')]),
       mandate(load, 'one send with all records'),
     ],
   }
@@ -277,6 +278,15 @@ export const writeMeasures: readonly Measure[] = [
     better: 'lower',
     ...rounds,
     subjects: [requestsAlone(single), ...clients(single)],
+  },
+  {
+    name: 'write-one-default-broker',
+    title: "Fenced writes of 200 bytes, one at a time, with the broker's default retry delay",
+    unit: 'ms',
+    better: 'lower',
+    ...rounds,
+    ownCluster: (_bench, signal) => warmCluster({ nodes: 1, hasDefaultRetries: true }, signal),
+    subjects: [javaClient(single), mandate(single)],
   },
   manyInFlight(512, 200),
   manyInFlight(512, 1_000),

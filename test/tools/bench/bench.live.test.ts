@@ -78,12 +78,12 @@ describeWithKafka('the benchmark', { nodes: 1, transactionVersion: 2 }, (cluster
     expect(figures).toMatchObject({ results: names.map((name) => ({ name, rows: rowsOf(name) })) })
   })
 
-  test('reads all of a backlog of small compressed batches', async () => {
+  test('reads all of a backlog of small compressed batches, and of one behind a network', async () => {
     // The first row, kafkajs, runs too. It may lack its packages.
-    const chosen = ['--measure', 'read-small-lz4', '--subject', 'mandate', '--subject', 'Java']
+    const chosen = ['--measure', 'read-distant,read-small-lz4', '--subject', 'mandate', '--subject', 'Java']
     const { figures } = await bench(...chosen, '--rounds', '1', '--shrink', '100')
     const read = { median: expect.any(Number) }
-    expect(figures).toMatchObject({ results: [{ rows: [{}, read, read] }] })
+    expect(figures).toMatchObject({ results: Array(2).fill({ rows: [{}, read, read] }) })
   })
 
   test('gives another commit a row in the same table', async () => {

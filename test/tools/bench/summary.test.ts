@@ -42,6 +42,13 @@ test('gives the p99 and not the maximum, where there is one', () => {
   expect(summarised(page, 'one', results, [a]).get(performancePage)).toContain('|**1,000 ms** (p99 4,000)|')
 })
 
+test('gives the floor beside our figure, and refuses a floor without figures', () => {
+  const summary = (floor: string): string | undefined =>
+    summarised(page, 'one', tableAt('new'), [{ ...a, rivals: [['large']], floor }]).get(performancePage)
+  expect(summary('small')).toContain('in 9 samples); bare requests 500|large 2,000|||')
+  expect(() => summary('absent')).toThrow('no row "absent" for a')
+})
+
 test('names the one commit of all tables, and refuses tables of two', () => {
   expect(summarised(page, 'one', tableAt('new') + tableAt('new', 2), [a]).get(performancePage)).toContain(
     'Measured at commit `new`, on 2 cores.\n',
@@ -74,7 +81,7 @@ test('the page shows each chart, and says what "level" means', () => {
 
 test.each(Object.values(headlines).flat())('the benchmark still measures each row of $measure', (headline) => {
   const measure = measures.find(({ name }) => name === headline.measure)
-  for (const [start] of [[headline.variant?.subject ?? 'mandate'], ...headline.rivals]) {
+  for (const [start] of [[headline.variant?.subject ?? 'mandate'], [headline.floor ?? 'mandate'], ...headline.rivals]) {
     expect(
       measure?.subjects.filter(({ name }) => name.startsWith(start)),
       start,

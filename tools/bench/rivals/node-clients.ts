@@ -6,7 +6,12 @@ export interface Platformatic {
   Producer: new (
     options: object,
   ) => {
-    beginTransaction(): Promise<{ send(options: object): Promise<unknown>; commit(): Promise<void> }>
+    beginTransaction(): Promise<{
+      send(options: object): Promise<unknown>
+      addConsumer(consumer: object): Promise<void>
+      addOffset(message: unknown): Promise<void>
+      commit(): Promise<void>
+    }>
     close(): Promise<void>
   }
   Consumer: new (
@@ -36,7 +41,8 @@ export interface Confluent {
   ) => ConfluentClient & {
     initTransactions(timeoutMs: number, done: Done): void
     beginTransaction(done: Done): void
-    produce(topic: string, partition: null, value: Buffer): void
+    produce(topic: string, partition: null, value: Buffer | null): void
+    sendOffsetsToTransaction(offsets: readonly object[], consumer: object, timeoutMs: number, done: Done): void
     commitTransaction(timeoutMs: number, done: Done): void
   }
   KafkaConsumer: new (
@@ -59,9 +65,10 @@ function nodeClient<Api>(name: string, missing: (load: () => Api) => string | un
 }
 
 /** It also loads on versions that it does not support. */
-export const platformatic: NodeClient<Platformatic> = nodeClient('@platformatic/kafka', () =>
-  Number.parseInt(process.versions.node, 10) >= 24 ? undefined : 'it needs Node.js 24',
-)
+export const platformatic: NodeClient<Platformatic> = nodeClient('@platformatic/kafka', () => {
+  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
+  return major > 22 || (major === 22 && minor >= 22) ? undefined : 'it needs Node.js 22.22 or newer'
+})
 
 export const confluent: NodeClient<Confluent> = nodeClient('@confluentinc/kafka-javascript', (load) => {
   try {

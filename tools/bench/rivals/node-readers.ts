@@ -5,7 +5,7 @@ import kafkajs from 'kafkajs'
 import { decompressFrameSync } from 'lz4-napi'
 import { deferred } from '../../../src/base/deferred.js'
 import { kafkaAt } from '../../../test/support/kafkajs.js'
-import { called, confluent, platformatic, type Valued } from './node-clients.js'
+import { type Confluent, called, confluent, type Platformatic, platformatic, type Valued } from './node-clients.js'
 import { missingPackages, requireRival } from './packages.js'
 
 /** A connected client that reads once. */
@@ -15,10 +15,27 @@ export interface Reading {
   close(): Promise<unknown>
 }
 
+/** What a client is to read, and how. */
+export interface Source {
+  readonly brokers: readonly string[]
+  readonly topic: string
+  readonly records: number
+  /** The most that one Fetch takes of the partition. */
+  readonly fetchBytes: number
+}
+
+/** The MiB of a Fetch at which a client is fastest, of 1, 2 and 4. mandate asks for at most 4 MiB of a partition. */
+export interface FetchMiB {
+  readonly near: number
+  readonly distant: number
+  readonly smallBatches: number
+}
+
 export interface NodeReader {
   readonly name: string
   missing(): string | undefined
-  connect(brokers: readonly string[], topic: string, records: number): Promise<Reading>
+  readonly fetchMiB: FetchMiB
+  connect(source: Source): Promise<Reading>
 }
 
 /** A client waits for its last Fetch when it closes. That Fetch finds no records. */
@@ -35,9 +52,14 @@ function addCodecs(): void {
 export const kafkajsReader: NodeReader = {
   name: 'stock kafkajs, eachBatch',
   missing: missingPackages,
-  async connect(brokers, topic) {
+  fetchMiB: { near: 2, distant: 4, smallBatches: 2 },
+  async connect({ brokers, topic, fetchBytes }) {
     addCodecs()
-    const consumer = kafkaAt(brokers).consumer({ groupId: randomUUID(), maxWaitTimeInMs: maxWaitMs })
+    const consumer = kafkaAt(brokers).consumer({
+      groupId: randomUUID(),
+      maxWaitTimeInMs: maxWaitMs,
+      maxBytesPerPartition: fetchBytes,
+    })
     await consumer.connect()
     return {
       async read(count) {
@@ -57,23 +79,34 @@ export const kafkajsReader: NodeReader = {
   },
 }
 
+/** The stream has room for two Fetches, so that it fetches while its reader works. */
+const platformaticStream = { mode: 'earliest', batch: 1_000, highWaterMark: 50_000 } as const
+
+export function platformaticConsumer(
+  { brokers, fetchBytes }: Source,
+  groupId: string,
+): InstanceType<Platformatic['Consumer']> {
+  return new (platformatic.load().Consumer)({
+    clientId: 'bench',
+    bootstrapBrokers: brokers,
+    groupId,
+    retryDelay: 1,
+    autocommit: false,
+    maxWaitTime: maxWaitMs,
+    maxBytesPerPartition: fetchBytes,
+  })
+}
+
 export const platformaticReader: NodeReader = {
   name: `${platformatic.name}, batches`,
   missing: platformatic.missing,
-  async connect(brokers, topic) {
-    const consumer = new (platformatic.load().Consumer)({
-      clientId: 'bench',
-      bootstrapBrokers: brokers,
-      groupId: randomUUID(),
-      retryDelay: 1,
-      autocommit: false,
-      maxWaitTime: maxWaitMs,
-      maxBytesPerPartition: 1024 * 1024,
-    })
+  fetchMiB: { near: 4, distant: 4, smallBatches: 4 },
+  async connect(source) {
+    const consumer = platformaticConsumer(source, randomUUID())
     await consumer.findGroupCoordinator()
     return {
       async read(count) {
-        const batches = await consumer.consume({ topics: [topic], mode: 'earliest', batch: true })
+        const batches = await consumer.consume({ topics: [source.topic], ...platformaticStream })
         for await (const { messages } of batches) if (count(messages) <= 0) return
       },
       close: () => consumer.close(true),
@@ -81,21 +114,33 @@ export const platformaticReader: NodeReader = {
   },
 }
 
+/** A connected consumer without a partition. */
+export async function confluentConsumer(
+  { brokers, topic, fetchBytes }: Source,
+  groupId: string,
+): Promise<InstanceType<Confluent['KafkaConsumer']>> {
+  const consumer = new (confluent.load().KafkaConsumer)({
+    'bootstrap.servers': brokers.join(),
+    'group.id': groupId,
+    'enable.auto.commit': false,
+    'enable.auto.offset.store': false,
+    'fetch.wait.max.ms': maxWaitMs,
+    'max.partition.fetch.bytes': fetchBytes,
+    // By default it pauses for a second whenever its queue is full.
+    'fetch.queue.backoff.ms': 1,
+    'queued.min.messages': 10_000,
+  })
+  await called((done) => consumer.connect({ topic }, done))
+  return consumer
+}
+
 export const confluentReader: NodeReader = {
   name: `${confluent.name}, batches`,
   missing: confluent.missing,
-  async connect(brokers, topic, records) {
-    const consumer = new (confluent.load().KafkaConsumer)({
-      'bootstrap.servers': brokers.join(),
-      'group.id': randomUUID(),
-      'enable.auto.commit': false,
-      'enable.auto.offset.store': false,
-      'fetch.wait.max.ms': maxWaitMs,
-      // By default it pauses for a second whenever its queue is full.
-      'fetch.queue.backoff.ms': 1,
-      'queued.min.messages': 10_000,
-    })
-    await called((done) => consumer.connect({ topic }, done))
+  fetchMiB: { near: 1, distant: 4, smallBatches: 1 },
+  async connect(source) {
+    const { topic, records } = source
+    const consumer = await confluentConsumer(source, randomUUID())
     return {
       async read(count) {
         consumer.assign([{ topic, partition: 0, offset: 0 }])

@@ -1,11 +1,51 @@
 /** Transactions of the other Kafka clients for Node.js. Each holds all records that are in flight. */
 import { randomBytes } from 'node:crypto'
 import type { Subject } from '../measure.js'
-import { placeOn } from '../place.js'
+import { type Place, placeOn } from '../place.js'
 import { inTransactions, type Load, repeating } from '../writes.js'
-import { called, confluent, platformatic } from './node-clients.js'
+import { type Confluent, called, confluent, type Platformatic, platformatic } from './node-clients.js'
 
-const timeoutMs = 30_000
+export const timeoutMs = 30_000
+/** What a broker takes by default. */
+const maxBatchBytes = 1024 * 1024
+
+export function platformaticProducer(
+  brokers: readonly string[],
+  transactionalId: string,
+): InstanceType<Platformatic['Producer']> {
+  return new (platformatic.load().Producer)({
+    clientId: 'bench',
+    bootstrapBrokers: brokers,
+    transactionalId,
+    idempotent: true,
+    retries: 1_000,
+    retryDelay: 1,
+  })
+}
+
+/** A connected producer for transactions of so many `records`. */
+export async function confluentProducer(
+  brokers: readonly string[],
+  { topic, transactionalId }: Place,
+  records: number,
+): Promise<InstanceType<Confluent['Producer']>> {
+  // No delivery reports: the commit fails unless all records are stored.
+  const producer = new (confluent.load().Producer)({
+    'bootstrap.servers': brokers.join(),
+    'transactional.id': transactionalId,
+    // The records of a transaction share one batch, which leaves as soon as it has them all.
+    'linger.ms': 100,
+    'batch.num.messages': records,
+    'batch.size': maxBatchBytes,
+    'message.max.bytes': maxBatchBytes,
+    'retry.backoff.ms': 1,
+    'retry.backoff.max.ms': 1,
+    'socket.nagle.disable': true,
+  })
+  await called((done) => producer.connect({ topic }, done))
+  await called((done) => producer.initTransactions(timeoutMs, done))
+  return producer
+}
 
 function platformaticWriter(load: Load): Subject {
   return {
@@ -13,14 +53,7 @@ function platformaticWriter(load: Load): Subject {
     missing: platformatic.missing,
     async open({ brokers }) {
       const { topic, transactionalId } = await placeOn(brokers)
-      const producer = new (platformatic.load().Producer)({
-        clientId: 'bench',
-        bootstrapBrokers: brokers,
-        transactionalId,
-        idempotent: true,
-        retries: 1_000,
-        retryDelay: 1,
-      })
+      const producer = platformaticProducer(brokers, transactionalId)
       const value = randomBytes(load.bytes)
       const messages = Array.from({ length: load.inFlight }, () => ({ topic, value }))
       const transact = async (): Promise<void> => {
@@ -39,18 +72,7 @@ function confluentWriter(load: Load): Subject {
     missing: confluent.missing,
     async open({ brokers }) {
       const { topic, transactionalId } = await placeOn(brokers)
-      // No delivery reports: the commit fails unless all records are stored.
-      const producer = new (confluent.load().Producer)({
-        'bootstrap.servers': brokers.join(),
-        'transactional.id': transactionalId,
-        // The commit sends all records at once, so they share a batch.
-        'linger.ms': 100,
-        'retry.backoff.ms': 1,
-        'retry.backoff.max.ms': 1,
-        'socket.nagle.disable': true,
-      })
-      await called((done) => producer.connect({ topic }, done))
-      await called((done) => producer.initTransactions(timeoutMs, done))
+      const producer = await confluentProducer(brokers, { topic, transactionalId }, load.inFlight)
       const value = randomBytes(load.bytes)
       const transact = async (): Promise<void> => {
         await called((done) => producer.beginTransaction(done))
