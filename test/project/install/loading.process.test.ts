@@ -85,6 +85,14 @@ test('the main entry loads a few files, with no other entry and no optional pack
   expect(optional.filter((path) => `${loaded}${sources}`.includes(path))).toEqual([])
 })
 
+// On Node.js 24, an import of `node:http` runs the getters that load `fetch`.
+test('the main entry loads neither `node:http` nor `fetch`', () => {
+  const code = `await import('mandate'); console.log(process.moduleLoadList.join('\\n'))`
+  const builtIn = run('built-in.mjs', code).split('\n')
+  expect(builtIn).toContain('NativeModule zlib')
+  expect(builtIn.filter((name) => /^NativeModule (https?|.*undici)$/.test(name))).toEqual([])
+})
+
 const jobTest = recipeOf('testing.md', '## Test a job')
 
 test("passes the guide's test of a job in a new process", () => {
