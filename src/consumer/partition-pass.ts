@@ -1,8 +1,8 @@
 /** Reads one partition of a compacted topic from its start, so far that compaction hides no key. */
 import { retriableError } from '../base/errors.js'
 import type { Services } from '../services/services.js'
-import type { TimedRecord } from './fetch/fetch-buffer.js'
 import { HoleChase } from './fetch/hole-chase.js'
+import { type TimedRecord, timedRecord } from './fetch/taking.js'
 import { Loop } from './loop.js'
 import { readPlanOf } from './options.js'
 import { plainOwner } from './owner.js'
@@ -44,7 +44,11 @@ export async function* passOver(
   }
   try {
     await limit(loop.open())
-    for (let taken = await limit(loop.next()); taken !== undefined; taken = await limit(loop.next()))
+    for (
+      let taken = await limit(loop.next(timedRecord));
+      taken !== undefined;
+      taken = await limit(loop.next(timedRecord))
+    )
       yield taken.records
   } finally {
     loop.end()

@@ -6,8 +6,9 @@ import { limitOf, retentionSetting } from '../base/retention.js'
 import { nameOf } from '../kafka/requests/source.js'
 import { readSettings } from '../kafka/requests/topic.js'
 import type { Services } from '../services/services.js'
-import type { FetchBuffer, TimedRecord } from './fetch/fetch-buffer.js'
+import type { FetchBuffer } from './fetch/fetch-buffer.js'
 import { HoleChase } from './fetch/hole-chase.js'
+import { type TimedRecord, timedRecord } from './fetch/taking.js'
 import { Loop } from './loop.js'
 import type { ReadPlan } from './options.js'
 import type { ReadOwner } from './owner.js'
@@ -92,7 +93,7 @@ async function readRows(owner: ReadOwner, plan: ReadPlan): Promise<readonly Part
   const keepsDeleted = plan.partitions?.length !== 1
   try {
     await loop.open()
-    for (let taken = await loop.next(); taken !== undefined; taken = await loop.next()) {
+    for (let taken = await loop.next(timedRecord); taken !== undefined; taken = await loop.next(timedRecord)) {
       const { buffer, records } = taken
       const known = partitions.get(buffer)
       // After a jump, retention has deleted what was read so far, and perhaps the tombstones of those keys.

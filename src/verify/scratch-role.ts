@@ -5,7 +5,6 @@
  * caller names.
  */
 import { wallNow } from '../base/runtime.js'
-import { committedBatches } from '../consumer/fetch/committed.js'
 import type { ApiRequest, ApiResponse } from '../kafka/requests/api-table.js'
 import { atLeader, checkCode, fetchAt, readingOf, type TopicPartition } from '../kafka/requests/at-leader.js'
 import type { Cluster } from '../kafka/requests/cluster.js'
@@ -14,7 +13,7 @@ import type { Deadline } from '../kafka/requests/deadline.js'
 import type { ProducerIdAndEpoch } from '../kafka/requests/epoch-bump.js'
 import { type Attempted, dispositionOf, isTopicForbidden, refusalError } from '../kafka/requests/error-table.js'
 import { OperatingFailure } from '../kafka/requests/failures.js'
-import type { FetchedBatch } from '../kafka/requests/record-types.js'
+import type { FetchedBatch, RecordSink } from '../kafka/requests/record-types.js'
 import { retryRequest } from '../kafka/requests/retry.js'
 import { textOf } from './scratch-topic.js'
 
@@ -126,14 +125,16 @@ export class ScratchRole {
   /** Reads as far as the broker lets a read_committed reader go. */
   async readCommitted(from: bigint): Promise<CommittedView> {
     const seen = new Set<string>()
+    const sink: RecordSink = {
+      add: (_offset, _timestamp, key) => {
+        const [role, name = ''] = textOf(key).split(/ (?=\S+$)/)
+        if (role === this.name) seen.add(name)
+        return true
+      },
+    }
     for (let offset = from; ; ) {
       const response = await this.#fetchCommitted(offset)
-      for (const batch of committedBatches(response)) {
-        for (const { key } of (await batch.decode()).records) {
-          const [role, name = ''] = textOf(key).split(/ (?=\S+$)/)
-          if (role === this.name) seen.add(name)
-        }
-      }
+      for (const { committed } of response.batches) (await committed?.decode())?.readInto(sink)
       const last = response.batches.at(-1)?.lastOffset ?? -1n
       if (last < offset) {
         if (offset >= response.lastStableOffset) return { seen, lastStableOffset: response.lastStableOffset }

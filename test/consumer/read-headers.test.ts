@@ -1,7 +1,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { messageOf, type ReadMessage } from '../../src/consumer/messages.js'
-import { encodeBatch, encodedBatches } from '../../src/kafka/wire/bytes/record-batch.js'
+import { messageMaker, type ReadMessage } from '../../src/consumer/messages.js'
+import { encodedBatches } from '../../src/kafka/wire/bytes/encoded-batches.js'
+import { encodeBatch } from '../../src/kafka/wire/bytes/record-batch.js'
 import { rounds } from '../support/form.js'
 
 type RawHeader = readonly [name: Uint8Array, value: Uint8Array | null]
@@ -28,8 +29,10 @@ async function read(given: readonly (readonly RawHeader[])[], keepsNull: boolean
     // The encoder copies a name that is given as bytes, which is the only way to write a malformed one.
     records: given.map((headers) => ({ key: null, value: null, headers: headers as never, timestamp: 0n })),
   })
-  const decoded = await encodedBatches(bytes)[0]?.decode()
-  return Array.from(decoded?.records ?? [], (record) => messageOf(record, keepsNull))
+  const messages: ReadMessage[] = []
+  const decoded = await encodedBatches(bytes)[0]?.committed?.decode()
+  decoded?.readInto({ add: (...fields) => messages.push(messageMaker(keepsNull)(...fields)) > 0 })
+  return messages
 }
 
 function plainHeadersOf(headers: readonly RawHeader[], keepsNull: boolean): object {

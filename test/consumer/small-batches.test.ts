@@ -6,9 +6,11 @@ import snappy from 'snappy'
 import { expect, test, vi } from 'vitest'
 import { FetchBuffer } from '../../src/consumer/fetch/fetch-buffer.js'
 import { ReadBudget } from '../../src/consumer/fetch/read-budget.js'
-import type { DecodedRecord, Decoders } from '../../src/kafka/requests/record-types.js'
-import { encodeBatch, encodedBatches, sealBatch } from '../../src/kafka/wire/bytes/record-batch.js'
-import { packed, usersRecords, zstdFrame } from '../system/hostile-bytes/batches.js'
+import { type TimedRecord, timedRecord } from '../../src/consumer/fetch/taking.js'
+import type { Decoders } from '../../src/kafka/requests/record-types.js'
+import { encodedBatches } from '../../src/kafka/wire/bytes/encoded-batches.js'
+import { encodeBatch, sealBatch } from '../../src/kafka/wire/bytes/record-batch.js'
+import { packed, recordsOf, usersRecords, zstdFrame } from '../system/hostile-bytes/batches.js'
 
 function xerial(records: Buffer): Buffer {
   const blocks = [records.subarray(0, 9), records.subarray(9)].flatMap((plain) => {
@@ -56,7 +58,7 @@ function bufferOf(log: readonly Buffer[], decoders?: Decoders, budget = new Read
   const start = { offset: 0n, leaderEpoch: -1, topicId: 'id' }
   const buffer = new FetchBuffer(source, start, undefined, budget, () => undefined, decoders)
   const ends = { highWatermark: 9_999n, lastStableOffset: 9_999n, logStartOffset: 0n }
-  const batches = encodedBatches(Buffer.concat(log))
+  const batches = encodedBatches(Buffer.concat(log), { maxRunBytes: budget.runBytes })
   buffer.add({ partition: 0, errorCode: 0, ...ends, abortedTransactions: [], batches })
   return buffer
 }
@@ -64,14 +66,14 @@ function bufferOf(log: readonly Buffer[], decoders?: Decoders, budget = new Read
 async function drain(buffer: FetchBuffer, most = 5_000) {
   const records = []
   try {
-    while (buffer.isReady) records.push(...(await buffer.take({ records: most, bytes: 2 ** 20 })))
+    while (buffer.isReady) records.push(...(await buffer.take(timedRecord, { records: most, bytes: 2 ** 20 })).records)
     return { records }
   } catch (error) {
     return { records, error }
   }
 }
 
-const textOf = ({ offset, timestamp, key, value }: DecodedRecord) => `${offset} ${timestamp} ${key} ${value}`
+const textOf = ({ offset, timestamp, key, value }: TimedRecord) => `${offset} ${timestamp} ${key} ${value}`
 
 const anyLog = fc.array(
   fc.record({
@@ -124,16 +126,15 @@ test.each(['snappy', 'xerial', 'lz4'] as const)('1,000 small batches of %s take 
 })
 
 test.each(['gzip', 'zstd'] as const)('batches of %s are decoded together', async (packing) => {
-  const batches = encodedBatches(Buffer.concat(orders(packing)))
-  const decoded = await batches[0]?.decodeTogether?.(batches)
-  expect([...(decoded?.records ?? [])]).toHaveLength(2_000)
+  const batches = encodedBatches(Buffer.concat(orders(packing)), { maxRunBytes: 2 ** 20 })
+  expect([batches.length, (await recordsOf(batches)).length]).toEqual([1, 2_000])
 })
 
 test('a position within a run has the landmark of the batch that was read last', async () => {
   const buffer = bufferOf(orders('gzip'))
   const landmarks = []
   for (const records of [1, 1, 3]) {
-    await buffer.take({ records, bytes: 2 ** 20 })
+    await buffer.take(timedRecord, { records, bytes: 2 ** 20 })
     landmarks.push(buffer.position.landmark?.lastOffset)
   }
   expect(landmarks).toEqual([1n, 1n, 5n])
@@ -147,8 +148,8 @@ test('a decoder that stops after one frame still gives every record', async () =
 })
 
 test('small batches that expand a hundredfold are not held together', async () => {
-  const batches = encodedBatches(Buffer.concat(orders('gzip', () => 'x'.repeat(20_000))))
-  await expect(batches[0]?.decodeTogether?.(batches)).rejects.toThrow('cannot be decompressed')
+  const batches = encodedBatches(Buffer.concat(orders('gzip', () => 'x'.repeat(20_000))), { maxRunBytes: 2 ** 20 })
+  await expect(recordsOf(batches)).rejects.toThrow('cannot be decompressed')
 })
 
 test('a value that is kept does not hold the other batches of its run', async () => {
@@ -158,7 +159,7 @@ test('a value that is kept does not hold the other batches of its run', async ()
   )
 })
 
-test('one of 1,000 partitions decompresses at most twice its share in advance', async () => {
+test('one of 1,000 partitions decompresses at most its share and one run in advance', async () => {
   const budget = new ReadBudget()
   for (let other = 1; other < 1_000; other += 1) budget.join()
   const decoders = { lz4: vi.fn(lz4.decompressFrameSync) }
@@ -170,5 +171,5 @@ test('one of 1,000 partitions decompresses at most twice its share in advance', 
   await new Promise((resolve) => setImmediate(resolve))
   const bytes = decoders.lz4.mock.results.reduce((sum, { value }) => sum + value.length, 0)
   expect(bytes).toBeGreaterThan(0)
-  expect(bytes).toBeLessThanOrEqual(2 * budget.bytes)
+  expect(bytes).toBeLessThanOrEqual(budget.decodedBytes + 16 * budget.runBytes)
 })

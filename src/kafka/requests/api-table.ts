@@ -15,10 +15,7 @@ export interface Node {
   readonly port: number
 }
 
-/**
- * A partition as a Fetch at isolation 1 brought it. The batches end at the last stable offset, and include the aborted
- * ones.
- */
+/** A partition as a Fetch at isolation 1 brought it. The batches end at the last stable offset. */
 export interface CommittedPartition extends Omit<ApiResponse<'Fetch'>['partitions'][number], 'batches'> {
   readonly lastStableOffset: bigint
   readonly abortedTransactions: readonly { readonly producerId: bigint; readonly firstOffset: bigint }[]
@@ -320,6 +317,8 @@ export interface ApiTable {
   FetchCommitted: {
     request: Omit<ApiTable['Fetch']['request'], 'api' | 'topic' | 'partitions'> & {
       readonly api: 'FetchCommitted'
+      /** Small batches may come as one `EncodedBatch`, with up to so many bytes of committed records. */
+      readonly maxRunBytes?: number
       readonly topics: readonly Pick<ApiTable['Fetch']['request'], 'topic' | 'partitions'>[]
     }
     response: {

@@ -1,7 +1,10 @@
 /** Translates between the client's requests and the more general ones that the cluster in memory serves. */
 import type { ApiName, ApiRequest } from '../../kafka/requests/api-table.js'
+import { committedFilter } from '../../kafka/requests/committed.js'
+import { lacksRecords } from '../../kafka/requests/holes.js'
+import { landmarkOf } from '../../kafka/requests/log-landmark.js'
 import {
-  type DecodedRecord,
+  type DecodedBatch,
   type EncodedBatch,
   type FetchedBatch,
   type ProducedBatch,
@@ -52,7 +55,10 @@ export function adapted(request: ApiRequest<ApiName>): Adapted {
         const { errorCode, topics } = response as ServedResponse<'Fetch'>
         return {
           errorCode,
-          topics: ofEachPartition(topics, (read) => ({ ...read, batches: read.batches.map(encoded) })),
+          topics: ofEachPartition(topics, (read) => {
+            const isCommitted = committedFilter(read.abortedTransactions)
+            return { ...read, batches: read.batches.map((batch) => encoded(batch, isCommitted(batch))) }
+          }),
         }
       },
     }
@@ -102,32 +108,31 @@ function withSize(batch: StoredBatch): FetchedBatch {
   return { ...batch, bytes: batch.control === undefined ? bytesOf(batch) : shortestMarkerBytes }
 }
 
-function encoded(batch: StoredBatch): EncodedBatch {
+function encoded(batch: StoredBatch, isCommitted: boolean): EncodedBatch {
   const bytes = bytesOf(batch)
-  const recordCount = batch.records.length
-  return { ...batch, recordCount, bytes, decode: async () => ({ records: copiedRecords(batch), bytes }) }
+  const hasHoles = lacksRecords(batch.control, batch.records.length, batch.lastOffset - batch.baseOffset)
+  const committed = {
+    bytes,
+    decode: async () => copiedRecords(batch, bytes),
+    split: () => undefined,
+    landmarkAt: () => landmarkOf(batch),
+  }
+  return { ...batch, hasHoles, bytes, committed: isCommitted ? committed : undefined }
 }
 
 /** Copies each record when it is asked for, so that a reader that changes a message does not change the log. */
-function copiedRecords(batch: StoredBatch): IterableIterator<DecodedRecord> {
+function copiedRecords(batch: StoredBatch, bytes: number): DecodedBatch {
   const copy = (field: Uint8Array | null): Buffer | null => field && Buffer.from(field)
   let index = 0
-  // Not a generator, which would end when a `for` loop is left.
   return {
-    [Symbol.iterator]() {
-      return this
-    },
-    next() {
-      const record = batch.records[index++]
-      if (record === undefined) return { done: true, value: undefined }
-      const value = {
-        offset: record.offset,
-        timestamp: batch.logAppendTime ? batch.maxTimestamp : record.timestamp,
-        key: copy(record.key),
-        value: copy(record.value),
-        headers: record.headers.map(([name, content]) => [name, copy(content)] as const),
+    bytes,
+    readInto(sink) {
+      for (let record = batch.records[index++]; record !== undefined; record = batch.records[index++]) {
+        const timestamp = batch.logAppendTime ? batch.maxTimestamp : record.timestamp
+        const headers = record.headers.map(([name, content]) => [name, copy(content)] as const)
+        if (!sink.add(record.offset, timestamp, copy(record.key), copy(record.value), headers)) break
       }
-      return { done: false, value }
+      return index >= batch.records.length
     },
   }
 }

@@ -1,10 +1,10 @@
 /** A Fetch that skips markers gives its reader what a whole decoding would give. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { committedBatches } from '../../../src/consumer/fetch/committed.js'
 import type { FetchedBatch } from '../../../src/kafka/requests/record-types.js'
+import { encodedBatches } from '../../../src/kafka/wire/bytes/encoded-batches.js'
 import { MalformedError } from '../../../src/kafka/wire/bytes/reader.js'
-import { decodeBatches, encodeBatch, encodedBatches, sealBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
+import { decodeBatches, encodeBatch, sealBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { nextFetchBytes } from '../../../src/topics/read/fetch-size.js'
 import { type OpenTransactions, settleBatch } from '../../../src/topics/read/markers.js'
 
@@ -59,9 +59,9 @@ test('skipping markers gives a committed reader the same batches, even after an 
         kind === 'abort' ? [{ producerId, firstOffset: BigInt(offset) }] : [],
       )
       const read = (skipsMarkers: boolean) => {
-        const batches = encodedBatches(bytesOf(log), { bytes: 0 }, skipsMarkers)
-        const committed = committedBatches({ batches, abortedTransactions })
-        return [batches.at(-1)?.lastOffset, ...committed.map(({ baseOffset }) => baseOffset)]
+        const batches = encodedBatches(bytesOf(log), { abortedTransactions, skipsMarkers })
+        const committed = batches.flatMap(({ committed }) => committed?.landmarkAt(0) ?? [])
+        return [batches.at(-1)?.lastOffset, ...committed.map(({ lastOffset }) => lastOffset)]
       }
       expect(read(true)).toEqual(read(false))
     }),
@@ -71,7 +71,7 @@ test('skipping markers gives a committed reader the same batches, even after an 
 test('a run of markers is reduced to the first of each producer and the last of the run', () => {
   const batches = decodeBatches(commits(1_000), { bytes: 0 }, undefined, true)
   expect(batches.map(({ baseOffset }) => baseOffset)).toEqual([0n, 1n, 999n])
-  expect(encodedBatches(commits(1_000), { bytes: 0 }, true)).toHaveLength(3)
+  expect(encodedBatches(commits(1_000), { skipsMarkers: true })).toMatchObject([{ lastOffset: 999n, bytes: 3 * 78 }])
 })
 
 test('a wrong bit in any marker of a run is found, as it is without skipping', () => {

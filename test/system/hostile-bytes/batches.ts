@@ -1,7 +1,9 @@
 /** Record batches with any content, also such as no producer writes. */
-import type { DecodedRecord } from '../../../src/kafka/requests/record-types.js'
+import { type TimedRecord, timedRecord } from '../../../src/consumer/fetch/taking.js'
+import type { EncodedBatch } from '../../../src/kafka/requests/record-types.js'
 import { attributesAt } from '../../../src/kafka/wire/bytes/batch-header.js'
-import { encodeBatch, encodedBatches, sealBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
+import { encodedBatches } from '../../../src/kafka/wire/bytes/encoded-batches.js'
+import { encodeBatch, sealBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { headerLength } from '../../../src/kafka/wire/bytes/record-buffer.js'
 
 export const codecNames = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'] as const
@@ -19,17 +21,21 @@ export function packed(batch: Buffer, codec: (typeof codecNames)[number], pack: 
   return sealBatch(bytes)
 }
 
+export async function recordsOf(batches: readonly EncodedBatch[]): Promise<TimedRecord[]> {
+  const records: TimedRecord[] = []
+  for (const { committed } of batches)
+    (await committed?.decode())?.readInto({ add: (...fields) => records.push(timedRecord(...fields)) > 0 })
+  return records
+}
+
 /** Every record of the batches, as the reader of users' topics decodes them. */
-export async function usersRecords(bytes: Buffer): Promise<DecodedRecord[]> {
-  const batches = await Promise.all(encodedBatches(bytes).map((batch) => batch.decode()))
-  return batches.flatMap(({ records }) => [...records])
+export async function usersRecords(bytes: Buffer): Promise<TimedRecord[]> {
+  return await recordsOf(encodedBatches(bytes))
 }
 
 /** The records of the batches twice over, as the reader decodes a run of small batches. */
-export async function recordsOfRun(bytes: Buffer): Promise<DecodedRecord[]> {
-  const batches = encodedBatches(bytes).filter(({ decodeTogether }) => decodeTogether !== undefined)
-  const decoded = await batches[0]?.decodeTogether?.([...batches, ...batches])
-  return [...(decoded?.records ?? [])]
+export async function recordsOfRun(bytes: Buffer): Promise<TimedRecord[]> {
+  return await recordsOf(encodedBatches(Buffer.concat([bytes, bytes]), { maxRunBytes: 2 * bytes.length }))
 }
 
 /** A frame of zstd (RFC 8878) that stores `content` as it is, in blocks of `blockBytes`. */

@@ -6,10 +6,11 @@ import { gatherSettings } from '../../../src/cli/settings/setting-sources.js'
 import { decodeIncarnation } from '../../../src/format/headers.js'
 import { attributesAt } from '../../../src/kafka/wire/bytes/batch-header.js'
 import { decompress } from '../../../src/kafka/wire/bytes/decompression.js'
+import { encodedBatches } from '../../../src/kafka/wire/bytes/encoded-batches.js'
 import { FieldWriter } from '../../../src/kafka/wire/bytes/fields.js'
 import { lz4Bound } from '../../../src/kafka/wire/bytes/lz4-frames.js'
 import { MalformedError } from '../../../src/kafka/wire/bytes/reader.js'
-import { decodeBatches, encodedBatches, sealBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
+import { decodeBatches, sealBatch } from '../../../src/kafka/wire/bytes/record-batch.js'
 import { Writer } from '../../../src/kafka/wire/bytes/writer.js'
 import { fetch } from '../../../src/kafka/wire/protocol/fetch.js'
 import { decodePayload } from '../../../src/kafka/wire/protocol/frame.js'
@@ -58,7 +59,9 @@ describe('compressed batches', () => {
   test("count towards those 8 MiB as markers in a user's topic", () => {
     const marker = packed(batchOf(1, mebibyte), 'gzip', zlib.gzipSync)
     marker.writeInt16BE(marker.readInt16BE(attributesAt) | attributeBits.control, attributesAt)
-    expect(encodedBatches(Buffer.concat(Array(20).fill(sealBatch(marker)))).length).toBe(8)
+    expect(encodedBatches(Buffer.concat(Array(20).fill(sealBatch(marker))))).toMatchObject([
+      { bytes: 8 * marker.length },
+    ])
   })
 
   test.each([

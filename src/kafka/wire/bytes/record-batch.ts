@@ -11,9 +11,7 @@
 import { gunzipSync } from 'node:zlib'
 import { thrownMessage } from '../../../base/errors.js'
 import type {
-  DecodedBatch,
   Decoders,
-  EncodedBatch,
   FetchedBatch,
   FetchedRecord,
   ProducedBatch,
@@ -46,7 +44,6 @@ import { markerAt, passMarkers, producerOf } from './marker.js'
 import { MalformedError, Reader } from './reader.js'
 import { bufferOf, headerLength } from './record-buffer.js'
 import { readRecordAt, readRecordContent, readRecordEnd, readRecordKey, readRecordWith } from './record-reading.js'
-import { decodeStored } from './stored-records.js'
 import { Writer } from './writer.js'
 
 const lengthAt = 8
@@ -96,56 +93,58 @@ export function decodeBatches(
   skipsMarkers = false,
   isInPlace = false,
 ): FetchedBatch[] {
-  return splitBatches(bytes, decompressed, skipsMarkers ? 'all' : 'none', (view, at, end, from) =>
-    decodeBatch(bytes, view, at, end, decompressed, needs, skipsMarkers ? end - from : undefined, isInPlace),
-  )
+  const batches: FetchedBatch[] = []
+  forEachBatch(bytes, decompressed, skipsMarkers ? 'all' : 'none', (view, at, end, from) => {
+    const batch = decodeBatch(
+      bytes,
+      view,
+      at,
+      end,
+      decompressed,
+      needs,
+      skipsMarkers ? end - from : undefined,
+      isInPlace,
+    )
+    batches.push(batch)
+    return batch.control
+  })
+  return batches
 }
 
-/** As `decodeBatches`, but a batch of data is checked and decoded only when its `decode` is called. */
-export function encodedBatches(
-  bytes: Buffer,
-  decompressed: Decompressed = { bytes: 0 },
-  skipsMarkers = false,
-): EncodedBatch[] {
-  // Each abort marker ends an entry in the broker's list of aborted transactions, even if its records are gone.
-  return splitBatches(bytes, decompressed, skipsMarkers ? 'commits' : 'none', (view, at, end) =>
-    encodedBatch(bytes, view, at, end, decompressed),
-  )
-}
-
-/** `read` gets the bounds of a batch, and `from`, where the markers begin that were left out before it. */
-function splitBatches<Batch extends Pick<FetchedBatch, 'control'>>(
+/**
+ * `read` gets the bounds of a batch, and `from`, where the markers begin that were left out before it. It returns the
+ * batch's `control`.
+ */
+export function forEachBatch(
   bytes: Buffer,
   decompressed: Decompressed,
   skipped: 'none' | 'commits' | 'all',
-  read: (view: DataView, at: number, end: number, from: number) => Batch,
-): Batch[] {
-  const batches: Batch[] = []
+  read: (view: DataView, at: number, end: number, from: number) => FetchedBatch['control'],
+): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   /** The producers whose last batch in these bytes is a marker, so that they have nothing open. */
   const ended = new Set<number | undefined>()
   let from = 0
+  let control: FetchedBatch['control']
   while (bytes.length - from > magicAt && decompressed.bytes < maxDecompressedAtOnce) {
-    const isInRun = skipped !== 'none' && batches.at(-1)?.control !== undefined
+    const isInRun = skipped !== 'none' && control !== undefined
     const at = isInRun ? passMarkers(view, from, ended, skipped === 'all') : from
     const length = view.getInt32(at + lengthAt)
     if (length <= magicAt - offsetAndLength) throw new MalformedError(`a record batch claims a length of ${length}`)
     const end = at + offsetAndLength + length
     if (end > bytes.length) break
-    const batch = read(view, at, end, from)
-    batches.push(batch)
+    control = read(view, at, end, from)
     const producer = skipped === 'none' || end - at < headerLength ? undefined : producerOf(view, at)
-    if (producer !== undefined && (batch.control === 'commit' || batch.control === 'abort')) ended.add(producer)
+    if (producer !== undefined && (control === 'commit' || control === 'abort')) ended.add(producer)
     else ended.delete(producer)
     from = end
   }
-  return batches
 }
 
 const noRecords: DecodedRecords = { records: [] }
 
 /** Adds the decompressed size of a compressed batch to `decompressed`. */
-function decodeBatch(
+export function decodeBatch(
   bytes: Buffer,
   view: DataView,
   at: number,
@@ -261,43 +260,6 @@ async function decompressBatch(
     const remedy = error instanceof MalformedError ? `; check the package or function that decodes ${codec}` : ''
     return { ...batch, undecodable: reason, missingCodec: { codec, reason: reason + remedy } }
   }
-}
-
-function encodedBatch(bytes: Buffer, view: DataView, at: number, end: number, decompressed: Decompressed): WireBatch {
-  const stored = Buffer.from(new Uint8Array(view.buffer, view.byteOffset + at, end - at))
-  const decode = (decoders?: Decoders): Promise<DecodedBatch> => decodeStored([stored], decoders)
-  const hasHeader = end - at >= headerLength && view.getInt8(at + magicAt) === currentMagic
-  const recordCount = hasHeader ? view.getInt32(at + 57) : 1
-  const marker = markerAt(view, at, end)
-  if (!hasHeader || (marker === undefined && (view.getInt16(at + attributesAt) & controlBit) !== 0)) {
-    return { ...decodeBatch(bytes, view, at, end, decompressed), recordCount, bytes: end - at, stored, decode }
-  }
-  const baseOffset = view.getBigInt64(at)
-  return {
-    baseOffset,
-    lastOffset: baseOffset + BigInt(view.getInt32(at + 23)),
-    recordCount,
-    partitionLeaderEpoch: view.getInt32(at + 12),
-    producerId: view.getBigInt64(at + 43),
-    transactional: (view.getInt16(at + attributesAt) & transactionalBit) !== 0,
-    maxTimestamp: view.getBigInt64(at + 35),
-    control: marker,
-    bytes: end - at,
-    stored,
-    decode,
-    decodeTogether,
-  }
-}
-
-interface WireBatch extends EncodedBatch {
-  readonly stored: Buffer
-}
-
-function decodeTogether(batches: readonly EncodedBatch[], decoders?: Decoders): Promise<DecodedBatch> {
-  return decodeStored(
-    batches.map((batch) => (batch as WireBatch).stored),
-    decoders,
-  )
 }
 
 /** A message of the formats before magic 2: its offset is known, and nothing else is read. */

@@ -8,8 +8,9 @@
 import type { ApiRequest, CommittedPartition } from '../../requests/api-table.js'
 import { borrow } from '../bytes/borrowing.js'
 import type { Decompressed } from '../bytes/decompression.js'
+import { encodedBatches } from '../bytes/encoded-batches.js'
 import type { FieldReader, FieldWriter } from '../bytes/fields.js'
-import { decodeBatches, encodedBatches } from '../bytes/record-batch.js'
+import { decodeBatches } from '../bytes/record-batch.js'
 import type { ApiCodec, Decoded } from './codec.js'
 import { rangeOf } from './messages.js'
 import { partitionsOfOneTopic, readTopics, writeTopics } from './topics.js'
@@ -54,7 +55,10 @@ export const fetchCommitted: ApiCodec<'FetchCommitted'> = {
   decodeResponse: (reader, version, request) =>
     readResponse(reader, (decompressed) => ({
       topics: readTopics(reader, () =>
-        readPartition(reader, version, (bytes) => encodedBatches(bytes, decompressed, request?.skipsMarkers)),
+        readPartition(reader, version, (bytes, _, abortedTransactions) => {
+          const { skipsMarkers, maxRunBytes } = request ?? {}
+          return encodedBatches(bytes, { abortedTransactions, decompressed, skipsMarkers, maxRunBytes })
+        }),
       ),
     })),
 }
@@ -94,7 +98,7 @@ function readResponse<Body>(
 function readPartition<Batch>(
   reader: FieldReader,
   version: number,
-  batchesIn: (bytes: Buffer, partition: number) => readonly Batch[],
+  batchesIn: (bytes: Buffer, partition: number, aborted: CommittedPartition['abortedTransactions']) => readonly Batch[],
 ): Omit<CommittedPartition, 'batches'> & { readonly batches: readonly Batch[] } {
   const partition = reader.int32()
   const errorCode = reader.int16()
@@ -108,7 +112,7 @@ function readPartition<Batch>(
   })
   reader.int32() // Preferred read replica: never set, as no rack is sent.
   const records = reader.nullableBytes()
-  const batches = records === null ? [] : batchesIn(records, partition)
+  const batches = records === null ? [] : batchesIn(records, partition, abortedTransactions)
   let divergingEpoch: CommittedPartition['divergingEpoch']
   reader.end((tag, field) => {
     if (tag === divergingEpochTag) divergingEpoch = { epoch: field.int32(), endOffset: field.int64() }
