@@ -3,6 +3,7 @@ import { Registry } from 'prom-client'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { coordinationError } from '../../src/base/errors.js'
 import { internalsOf } from '../../src/client/shared-parts.js'
+import type { EncodedBatch } from '../../src/kafka/requests/record-types.js'
 import { collectMetrics } from '../../src/metrics/collect.js'
 import { scrape } from '../metrics/scrape.js'
 import { createTopics, numbers, recordOf, write } from '../support/input-topic.js'
@@ -119,7 +120,7 @@ test('a topic whose codec is missing makes the process unhealthy', async () => {
     const response = await request(node, channel, asked, given)
     const decode = () => Promise.reject(coordinationError('UNSUPPORTED', 'Install lz4-napi', { wanted: 'lz4' }))
     for (const one of asked.api === 'FetchCommitted' ? Object(response).topics[0].partitions : [])
-      one.batches = one.batches.map((batch: object) => ({ ...batch, decode }))
+      one.batches = one.batches.map((batch: EncodedBatch) => ({ ...batch, committed: { ...batch.committed, decode } }))
     return response
   }
   write(0, ['0'])
