@@ -15,7 +15,19 @@ import type { AccountState, Order, OrderState, Orders, Parcel, ShopSetup } from 
 import { type Build, expectLibrary, pathIn } from './service.js'
 
 export const shopProgram = 'test/system/interop/programs/shop.js'
+export const price = 10
 const partitions = 8
+
+/** Ten orders share an account. Every second charge has an `id`, and every fifth order postpones itself. */
+export function ordersOf(stem: string, count: number): readonly Order[] {
+  return Array.from({ length: count }, (_, index) => ({
+    name: `${stem}-${index}`,
+    account: `${stem}-account-${index % (count / 10)}`,
+    price,
+    hasId: Math.floor(index / (count / 10)) % 2 === 0,
+    postpones: index % 5 === 0,
+  }))
+}
 
 /** A line of the shipping server's log. */
 export interface Request extends Parcel {
@@ -38,17 +50,22 @@ export class Shop {
   readonly #orders: EntitiesOf<Orders>
   readonly #server = createServer((request, response) => void this.#respond(request, response))
 
-  private constructor(brokers: string, leaseMs: number, context: TestContext) {
+  private constructor(brokers: string, leaseMs: number, context: TestContext, workers: number | undefined) {
     this.#context = context
     // `serve` accepts no shorter `idMs`.
-    this.#setup = { brokers, name: freshName('shop'), leaseMs, idMs: 4 * leaseMs, partitions }
+    this.#setup = { brokers, name: freshName('shop'), leaseMs, idMs: 4 * leaseMs, partitions, workers }
     this.#client = new CoordinationClient({ kafka: { brokers } })
     this.#orders = connect<Orders>({ client: this.#client, name: `${this.#setup.name}-orders` })
   }
 
   /** Shipping is down at first. Everything is closed at the end of the test. */
-  static async open(brokers: readonly string[], leaseMs: number, context: TestContext): Promise<Shop> {
-    const shop = new Shop(brokers.join(), leaseMs, context)
+  static async open(
+    brokers: readonly string[],
+    leaseMs: number,
+    context: TestContext,
+    workers?: number,
+  ): Promise<Shop> {
+    const shop = new Shop(brokers.join(), leaseMs, context, workers)
     await once(shop.#server.listen(0, '127.0.0.1'), 'listening')
     context.onTestFinished(async () => {
       shop.#server.close().closeAllConnections()
@@ -82,15 +99,24 @@ export class Shop {
     return this.log.get(name) ?? []
   }
 
+  /** Those whose first attempt has charged, and waits for the shipping server. */
+  stalled(orders: readonly Order[]): readonly Order[] {
+    return orders.filter((order) => this.requestsOf(order)[0]?.outcome === 'stalled')
+  }
+
   /** Resolves when the shipping server has got at least so many requests for each order. */
   async untilTried(orders: readonly Order[], times: number): Promise<void> {
     await eventually(() => expect(orders.filter((order) => this.requestsOf(order).length < times).length).toBe(0))
   }
 
-  /** Resolves when no account remembers the id of a first charge. After a move, an id can last two leases longer. */
-  async untilIdsExpired(): Promise<void> {
-    const lastAt = Math.max(...[...this.log.values()].map(([first]) => first?.at ?? 0))
-    await delay(Math.max(0, lastAt + this.#setup.idMs + 2 * this.#setup.leaseMs - performance.now()))
+  /** Resolves when no account remembers the id of a first charge. */
+  untilIdsExpired(): Promise<void> {
+    return this.outlastIds(Math.max(...[...this.log.values()].map(([first]) => first?.at ?? 0)))
+  }
+
+  /** Waits for `idMs`, and for the two leases that an id can last longer after a move. */
+  async outlastIds(since: number = performance.now()): Promise<void> {
+    await delay(Math.max(0, since + this.#setup.idMs + 2 * this.#setup.leaseMs - performance.now()))
   }
 
   /** Resolves when the shipping server has shipped each order, and each order has committed that. */
@@ -103,8 +129,16 @@ export class Shop {
     })
   }
 
-  accounts(): Promise<ReadonlyMap<string, AccountState>> {
-    return this.#stored('accounts')
+  /** What the orders' accounts have paid, and the orders that were not charged once or were shipped on a later charge. */
+  async audit(orders: readonly Order[]): Promise<{ readonly paid: number; readonly wrong: readonly Order[] }> {
+    const accounts = await this.#stored<AccountState>('accounts')
+    const chargesOf = ({ account, name }: Order): number => accounts.get(account)?.charges[name] ?? 0
+    const names = [...new Set(orders.map(({ account }) => account))]
+    const paid = names.reduce((sum, name) => sum - (accounts.get(name)?.balance ?? 0), 0)
+    const wrong = orders.filter(
+      (one) => chargesOf(one) !== 1 || this.requestsOf(one).some(({ receipt }) => receipt !== 1),
+    )
+    return { paid, wrong }
   }
 
   warnings(pattern: RegExp): readonly string[] {

@@ -14,6 +14,8 @@ export interface ShopSetup {
   /** That of the accounts. */
   readonly idMs: number
   readonly partitions: number
+  /** If set, the charges of all orders wait in one queue for so many workers. */
+  readonly workers: number | undefined
 }
 
 export interface Order {
@@ -50,10 +52,27 @@ export type Orders = EntityDefinition<
   Record<never, never>
 >
 
-const { brokers, name, shippingUrl, leaseMs, idMs, partitions }: ShopSetup = JSON.parse(process.argv[2] ?? '')
+const { brokers, name, shippingUrl, leaseMs, idMs, partitions, workers }: ShopSetup = JSON.parse(process.argv[2] ?? '')
 
 function say(event: string, fields: object): void {
   process.stdout.write(`${JSON.stringify({ event, ...fields })}\n`)
+}
+
+const queue: (() => Promise<void>)[] = []
+let busyWorkers = 0
+
+/** A worker goes on with the next task, which therefore runs in the async context of another order. */
+function inPool<T>(task: () => Promise<T>): Promise<T> {
+  if (workers === undefined) return task()
+  const work = async (): Promise<void> => {
+    busyWorkers += 1
+    for (let next = queue.shift(); next !== undefined; next = queue.shift()) await next()
+    busyWorkers -= 1
+  }
+  return new Promise((resolve, reject) => {
+    queue.push(() => Promise.resolve().then(task).then(resolve, reject))
+    if (busyWorkers < workers) void work()
+  })
 }
 
 const Account = defineEntity({
@@ -81,7 +100,7 @@ const Orders: Orders = defineEntity({
     },
     async checkout(state: OrderState, order: Order, turn: MethodTurn): Promise<void> {
       const options = order.hasId ? { id: order.name } : {}
-      const receipt = await turn.of(Account).get(order.account).charge(order, options)
+      const receipt = await inPool(() => turn.of(Account).get(order.account).charge(order, options))
       const body = JSON.stringify({ order: order.name, receipt, pid: process.pid } satisfies Parcel)
       const { ok, status } = await fetch(shippingUrl, { method: 'POST', body, signal: turn.signal })
       if (!ok && order.postpones) return turn.postpone({ afterMs: 10_000 })
