@@ -12,14 +12,7 @@ import { type TimedRecord, timedRecord } from './fetch/taking.js'
 import { Loop } from './loop.js'
 import type { ReadPlan } from './options.js'
 import type { ReadOwner } from './owner.js'
-
-interface Row {
-  /** Holds the value from its start. A later value that fits is copied into it, so updates allocate nothing. */
-  readonly bytes: Buffer
-  /** -1 for a key that was deleted. */
-  length: number
-  timestamp: bigint
-}
+import { PackedRows, type Row } from './packed-rows.js'
 
 interface PartitionRows {
   readonly buffer: FetchBuffer
@@ -33,7 +26,8 @@ interface PartitionRows {
 
 /** The second half of a surrogate pair, with which no decoded text begins. */
 const notText = '\udc00'
-const noBytes = Buffer.alloc(0)
+/** The gaps that replaced values may leave, as a share of the live ones. Closing them copies the small values. */
+const gapShare = { whileReading: 1, inResult: 0.25 }
 
 const defaultTombstoneMs = 24 * 60 * 60_000
 /** Topics whose settings a client may not read. Each further question would only be logged by the broker as denied. */
@@ -64,7 +58,8 @@ interface Doubt {
 async function tryTable(owner: ReadOwner, plan: ReadPlan): Promise<Map<string, Buffer> | Doubt> {
   const { runtime } = owner.services
   const startedAt = runtime.monotonicNow()
-  const partitions = await readRows(owner, plan)
+  const packed = new PackedRows()
+  const partitions = await readRows(owner, plan, packed)
   const tookMs = runtime.monotonicNow() - startedAt
   const overtaken = partitions.find(({ buffer }) => buffer.chase?.isOvertaken)?.buffer.source.topic
   if (overtaken !== undefined) {
@@ -76,11 +71,11 @@ async function tryTable(owner: ReadOwner, plan: ReadPlan): Promise<Map<string, B
     const risk = 'may have kept a deleted key, because reading took longer than the topic keeps tombstones'
     return { topic: holed, setting: retentionSetting, risk, tookMs }
   }
-  return merged(partitions)
+  return valuesOf(merged(partitions, packed), packed)
 }
 
 /** In the order of the partitions. */
-async function readRows(owner: ReadOwner, plan: ReadPlan): Promise<readonly PartitionRows[]> {
+async function readRows(owner: ReadOwner, plan: ReadPlan, packed: PackedRows): Promise<readonly PartitionRows[]> {
   const partitions = new Map<FetchBuffer, PartitionRows>()
   const loop = new Loop(owner, { ...plan, startOf: () => 'earliest' })
   loop.onBuffer = (buffer) => {
@@ -96,10 +91,15 @@ async function readRows(owner: ReadOwner, plan: ReadPlan): Promise<readonly Part
     for (let taken = await loop.next(timedRecord); taken !== undefined; taken = await loop.next(timedRecord)) {
       const { buffer, records } = taken
       const known = partitions.get(buffer)
+      const rows = known?.rows ?? new Map<string, Row>()
       // After a jump, retention has deleted what was read so far, and perhaps the tombstones of those keys.
-      const rows = known?.jumps === buffer.jumps ? known.rows : new Map<string, Row>()
-      partitions.set(buffer, { buffer, jumps: buffer.jumps, rows })
-      for (const record of records) put(rows, record, keepsDeleted)
+      if (known?.jumps !== buffer.jumps) {
+        for (const row of rows.values()) packed.free(row)
+        rows.clear()
+        partitions.set(buffer, { buffer, jumps: buffer.jumps, rows })
+      }
+      for (const record of records) put(rows, packed, record, keepsDeleted)
+      if (packed.hasGaps(gapShare.whileReading)) for (const one of partitions.values()) packed.closeGaps(one.rows)
     }
   } finally {
     loop.end()
@@ -123,21 +123,14 @@ async function tombstoneMs({ services, signal }: ReadOwner, plan: ReadPlan, topi
   return await withSignal(withSignal(asking, signal), plan.signal)
 }
 
-function put(rows: Map<string, Row>, { key, value, timestamp }: TimedRecord, keepsDeleted: boolean): void {
+function put(rows: Map<string, Row>, packed: PackedRows, record: TimedRecord, keepsDeleted: boolean): void {
+  const { key, value, timestamp } = record
   if (key === null) return
   const name = nameOfKey(Buffer.isBuffer(key) ? key : Buffer.from(key))
-  let row = rows.get(name)
-  rows.delete(name)
-  if (value === null) {
-    if (keepsDeleted) rows.set(name, { bytes: noBytes, length: -1, timestamp })
-    return
-  }
-  if (row === undefined || value.length > row.bytes.length)
-    row = { bytes: Buffer.allocUnsafe(value.length), length: 0, timestamp }
-  row.bytes.set(value)
-  row.length = value.length
-  row.timestamp = timestamp
-  rows.set(name, row)
+  const row = rows.get(name)
+  if (row !== undefined) rows.delete(name)
+  if (value !== null || keepsDeleted) rows.set(name, packed.write(value, timestamp, row))
+  else if (row !== undefined) packed.free(row)
 }
 
 function nameOfKey(key: Buffer): string {
@@ -145,24 +138,38 @@ function nameOfKey(key: Buffer): string {
   return !text.includes('\ufffd') || key.equals(Buffer.from(text)) ? text : notText + key.toString('hex')
 }
 
-/** Of a key in several partitions, the record with the latest timestamp counts. */
-function merged(partitions: readonly PartitionRows[]): Map<string, Buffer> {
-  const newest = new Map<string, Row>()
+/**
+ * Moves all rows into the first partition's map, and drops the tombstones. Of a key in several partitions, the record
+ * with the latest timestamp counts.
+ */
+function merged(partitions: readonly PartitionRows[], packed: PackedRows): Map<string, Row> {
+  const newest = partitions[0]?.rows ?? new Map<string, Row>()
   for (const { buffer, rows } of partitions) {
     for (const [name, row] of rows) {
-      if (name.startsWith(notText) && row.length >= 0) {
+      if (name.startsWith(notText) && !packed.isTombstone(row)) {
         const message = `The key 0x${name.slice(1)} in ${nameOf(buffer.source)} is not UTF-8; write the keys of a table as text, and delete this one`
         throw coordinationError('FORMAT', message, { part: 'key', offset: 0 })
       }
-      if (row.timestamp >= (newest.get(name)?.timestamp ?? row.timestamp)) newest.set(name, row)
+      if (rows === newest) continue
+      const rival = newest.get(name)
+      const isNewest = rival === undefined || packed.timestampOf(row) >= packed.timestampOf(rival)
+      if (isNewest) newest.set(name, row)
+      if (rival !== undefined) packed.free(isNewest ? rival : row)
     }
-    rows.clear()
+    if (rows !== newest) rows.clear()
   }
-  const table = new Map<string, Buffer>()
-  for (const [name, { bytes, length }] of newest) {
-    // Copied one after the other, because each scattered value would keep a whole slab of Node's pool of buffers.
-    if (length >= 0) table.set(name, Buffer.from(bytes.subarray(0, length)))
+  for (const [name, row] of newest) {
+    if (!packed.isTombstone(row)) continue
+    packed.free(row)
     newest.delete(name)
   }
-  return table
+  return newest
+}
+
+/** Turns the map itself into the result, because a second one would hold every key again. */
+function valuesOf(rows: Map<string, Row>, packed: PackedRows): Map<string, Buffer> {
+  if (packed.hasGaps(gapShare.inResult)) packed.closeGaps(rows)
+  const table: Map<string, Row | Buffer> = rows
+  for (const [name, row] of rows) table.set(name, packed.bytesOf(row))
+  return table as Map<string, Buffer>
 }

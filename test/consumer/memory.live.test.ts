@@ -56,6 +56,11 @@ describeWithKafka('the memory of reading', { nodes: 1, transactionVersion: 2 }, 
     expect(table.buffersMb).toBeLessThan(4)
   })
 
+  test('of a table with a million keys fits a heap of 224 MB while it is read', async () => {
+    const { table } = await measure({ partitions: 1, records: 1_000_000, keys: 1_000_000, bytes: 100 }, ['table'], 224)
+    expect(table.keptMb).toBeLessThan(300)
+  })
+
   test('of 100 shards is small once they have caught up', async () => {
     const shape = { partitions: 100, records: 5_000, bytes: 100 }
     const uses = await measure(shape, ['shards', 'shards that keep no batch'], 128)
