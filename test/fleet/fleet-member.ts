@@ -74,7 +74,7 @@ export class FleetMember {
     this.claims = new Claims({
       role: leadership.role,
       cluster: internalsOf(client).services.cluster,
-      log,
+      logOf: () => log,
       transact: (job) => termOf(this.leadership).producer.runTransaction(job),
     })
   }

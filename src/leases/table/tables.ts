@@ -11,6 +11,7 @@ import type { TopicSpec } from '../../kafka/requests/topic-creation.js'
 import type { Tailer } from '../../topics/read/tailer.js'
 import { LazyTopic } from '../../topics/table/lazy-topic.js'
 import { type RowListener, StoreLog } from './log.js'
+import { Swaps } from './swaps.js'
 import { StoreTable } from './table.js'
 import { StoreWriter } from './writer.js'
 
@@ -19,6 +20,7 @@ const tablesOfClients = new WeakMap<Services, Tables>()
 export class Tables {
   readonly #services: Services
   readonly #writer: StoreWriter
+  readonly #swaps: Swaps
   readonly #users = new Set<RowListener>()
   readonly #tables = new Map<number, StoreTable>()
   readonly #closed = new AbortController()
@@ -27,6 +29,7 @@ export class Tables {
   private constructor(services: Services) {
     this.#services = services
     this.#writer = new StoreWriter(services, this.#closed.signal)
+    this.#swaps = new Swaps(services, this.#writer)
     const spec = (): TopicSpec => fleetTopicSpec(services.settings, true)
     const open = async (): Promise<Tailer> => {
       const tailer = await services.tail(spec(), 'fleet /leases', this.#writer.deadline())
@@ -78,7 +81,7 @@ export class Tables {
         for (const user of this.#users) user.ended(error)
       },
     })
-    const table = new StoreTable(this.#services, log, this.#writer)
+    const table = new StoreTable(this.#services, log, this.#writer, this.#swaps)
     this.#tables.set(partition, table)
     return table
   }

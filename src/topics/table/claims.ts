@@ -1,5 +1,5 @@
 /**
- * Claims names in a log: appends the pending claims, reads them back, and commits only if `judge.ts` accepts all.
+ * Claims names in logs: appends the pending claims, reads them back, and commits only if `judge.ts` accepts all.
  *
  * Claims get transactions of their own, because these may be aborted. After an abort the next transaction holds half as
  * many claims and begins after a random pause. Otherwise members that want the same names keep aborting each other.
@@ -43,13 +43,15 @@ export interface ClaimsOptions<Name, Owner> {
   readonly cluster: Cluster
   /** The minimum wait for a commit's marker, even past the claim's deadline. Default `requestTimeoutMs`. */
   readonly markerWaitMs?: number
-  readonly log: ClaimedLog<Name, Owner>
+  /** One transaction holds claims of any number of logs. Each log must have a partition of its own. */
+  readonly logOf: (name: Name) => ClaimedLog<Name, Owner>
   /** Runs `job` in a transaction: commits if it returns, aborts and rethrows if it throws. */
   readonly transact: <T>(job: (transaction: Transaction, deadline: Deadline) => Promise<T>) => Promise<T>
 }
 
 interface Claim<Name, Owner> {
   readonly name: Name
+  readonly log: ClaimedLog<Name, Owner>
   readonly write: () => ProducedRecord
   readonly onDecided: (offset: bigint) => void
   readonly deadline: number
@@ -125,6 +127,7 @@ export class Claims<Name, Owner> {
       }
       const claim: Claim<Name, Owner> = {
         name,
+        log: this.#options.logOf(name),
         write,
         onDecided,
         deadline: expiresAt,
@@ -161,8 +164,19 @@ export class Claims<Name, Owner> {
 
   /** Whether every queued claim is blocked by another producer's open row, so a transaction would be empty. */
   #areAllContested(): boolean {
-    const openOffsets = firstOpenOffsets(this.#options.log.openRows(), this.#producerId)
-    return this.#queue.every((claim) => firstOpenOffsetOf(claim, openOffsets) !== undefined)
+    const firstOpenOffsetOf = this.#openOffsets()
+    return this.#queue.every((claim) => firstOpenOffsetOf(claim) !== undefined)
+  }
+
+  /** Returns a lookup of the first row of a claim's key that another producer has open. It holds until an `await`. */
+  #openOffsets(): (claim: Claim<Name, Owner>) => bigint | undefined {
+    const known = new Map<ClaimedLog<Name, Owner>, ReadonlyMap<string, bigint>>()
+    return ({ log, key }) => {
+      if (key === null) return undefined
+      const offsets = known.get(log) ?? firstOpenOffsets(log.openRows(), this.#producerId)
+      known.set(log, offsets)
+      return offsets.size === 0 ? undefined : offsets.get(keyText(key))
+    }
   }
 
   /** Runs one transaction. Returns whether competing claims blocked it. */
@@ -178,7 +192,7 @@ export class Claims<Name, Owner> {
     } catch (error) {
       if (error instanceof Withdrawn) return this.#putBack(written)
       const isDecided = written.some(({ claim }) => claim.isDecided)
-      if (isDecided && isCoordinationError(error, 'COMMIT_UNKNOWN')) void this.#settleOutcomes(written, error)
+      if (isDecided && isCoordinationError(error, 'COMMIT_UNKNOWN')) this.#settleOutcomes(written, error)
       else {
         const failed = written.length > 0 ? written.map(({ claim }) => claim) : this.#queue.splice(0)
         for (const claim of failed) this.#fail(claim, error)
@@ -186,20 +200,20 @@ export class Claims<Name, Owner> {
       return false
     }
     this.#maxRows = Math.min(2 * this.#maxRows, maxRows)
-    void this.#settleOutcomes(written, undefined)
+    this.#settleOutcomes(written, undefined)
     return false
   }
 
   /** Dequeues the next batch. Claims of owned names resolve as lost; those blocked by an open row stay queued. */
   #takeNext(): readonly WrittenClaim<Name, Owner>[] {
-    const openOffsets = firstOpenOffsets(this.#options.log.openRows(), this.#producerId)
+    const firstOpenOffsetOf = this.#openOffsets()
     const written: WrittenClaim<Name, Owner>[] = []
     const contested: Claim<Name, Owner>[] = []
     let bytes = 0
     let seen = 0
     for (const claim of this.#queue) {
       const record = this.#recordOf(claim)
-      if (record !== undefined && firstOpenOffsetOf(claim, openOffsets) !== undefined) contested.push(claim)
+      if (record !== undefined && firstOpenOffsetOf(claim) !== undefined) contested.push(claim)
       else if (record !== undefined) {
         bytes += recordBytes(record)
         if (written.length >= this.#maxRows || (written.length > 0 && bytes > maxBatchBytes)) break
@@ -230,26 +244,31 @@ export class Claims<Name, Owner> {
     deadline: Deadline,
   ): Promise<void> {
     if (written.length === 0) throw new Withdrawn()
-    const { log, cluster } = this.#options
-    const { topic, partition } = log
-    const records = written.map(({ record }) => record)
-    const [offsets = []] = await transaction.send([{ topic, partition, records }], deadline)
-    for (const [index, one] of written.entries()) one.offset = offsets[index] ?? one.offset
+    const groups = byLog(written)
+    const entries = groups.map(([{ topic, partition }, rows]) => ({
+      topic,
+      partition,
+      records: rows.map(({ record }) => record),
+    }))
+    const offsets = await transaction.send(entries, deadline)
+    for (const [group, [, rows]] of groups.entries())
+      for (const [index, one] of rows.entries()) one.offset = offsets[group]?.[index] ?? one.offset
     // Keep the read short, because this member's other writes wait for this transaction.
-    await log.readTo(lastOffset(written), cappedAt(deadline, cluster.deadline(1)))
-    if (hasHangingRows(log.openRows(), transaction.producerId, offsets[0] ?? -1n)) throw new Withdrawn()
+    const readDeadline = cappedAt(deadline, this.#options.cluster.deadline(1))
+    await Promise.all(groups.map(([log, rows]) => log.readTo(lastOffset(rows), readDeadline)))
+    if (groups.some(([log, [first]]) => hasHangingRows(log.openRows(), transaction.producerId, first?.offset ?? -1n)))
+      throw new Withdrawn()
   }
 
   /** Throws `Withdrawn` unless every claim of the transaction may be committed. */
   #judge(written: readonly WrittenClaim<Name, Owner>[]): void {
-    const { log } = this.#options
-    const openOffsets = firstOpenOffsets(log.openRows(), this.#producerId)
+    const firstOpenOffsetOf = this.#openOffsets()
     for (const one of written) {
-      const { name } = one.claim
+      const { name, log } = one.claim
       one.objection = objectionTo(one.offset, {
         isVacant: log.ownerOf(name) === undefined,
         newestOffset: log.newestOffsetOf(name),
-        firstOpenOffset: firstOpenOffsetOf(one.claim, openOffsets),
+        firstOpenOffset: firstOpenOffsetOf(one.claim),
       })
     }
     if (written.some(({ claim, objection }) => objection !== undefined || claim.givenUp !== undefined)) {
@@ -272,9 +291,17 @@ export class Claims<Name, Owner> {
     return wasContested || written.length === 0
   }
 
+  #settleOutcomes(written: readonly WrittenClaim<Name, Owner>[], unknown: unknown): void {
+    for (const [log, rows] of byLog(written)) void this.#settleIn(log, rows, unknown)
+  }
+
   /** Settles each claim after the transaction's marker is read, since only then does the view show the outcome. */
-  async #settleOutcomes(written: readonly WrittenClaim<Name, Owner>[], unknown: unknown): Promise<void> {
-    const { log, cluster, markerWaitMs = cluster.requestTimeoutMs } = this.#options
+  async #settleIn(
+    log: ClaimedLog<Name, Owner>,
+    written: readonly WrittenClaim<Name, Owner>[],
+    unknown: unknown,
+  ): Promise<void> {
+    const { cluster, markerWaitMs = cluster.requestTimeoutMs } = this.#options
     const expiresAt = maxOf(
       written.map(({ claim }) => claim.deadline),
       cluster.runtime.monotonicNow() + markerWaitMs,
@@ -282,7 +309,7 @@ export class Claims<Name, Owner> {
     try {
       await log.readMarker(this.#producerId, lastOffset(written), { expiresAt })
     } catch (error) {
-      const failure = unknown ?? (isCoordinationError(error, 'TRANSPORT') ? this.#unreadError(error) : error)
+      const failure = unknown ?? (isCoordinationError(error, 'TRANSPORT') ? this.#unreadError(log, error) : error)
       for (const { claim } of written) this.#fail(claim, failure)
       return
     }
@@ -297,8 +324,8 @@ export class Claims<Name, Owner> {
     void this.#run()
   }
 
-  #unreadError(cause: unknown): Error {
-    const { log, role } = this.#options
+  #unreadError(log: ClaimedLog<Name, Owner>, cause: unknown): Error {
+    const { role } = this.#options
     const message = `Ownership claims of '${role}' were committed, but reading the result from ${log.topic}-${log.partition} timed out; check who the owner is before you claim again`
     return coordinationError('COMMIT_UNKNOWN', message, { role }, { cause })
   }
@@ -311,7 +338,7 @@ export class Claims<Name, Owner> {
   }
 
   #settleIfOwned(claim: Claim<Name, Owner>): boolean {
-    const owner = this.#options.log.ownerOf(claim.name)
+    const owner = claim.log.ownerOf(claim.name)
     if (owner === undefined) return false
     this.#resolve(claim, { kind: 'lost', owner })
     return true
@@ -335,11 +362,16 @@ export class Claims<Name, Owner> {
   }
 }
 
-function firstOpenOffsetOf(
-  { key }: Pick<OpenRow, 'key'>,
-  openOffsets: ReadonlyMap<string, bigint>,
-): bigint | undefined {
-  return key === null || openOffsets.size === 0 ? undefined : openOffsets.get(keyText(key))
+function byLog<Name, Owner>(
+  written: readonly WrittenClaim<Name, Owner>[],
+): readonly (readonly [ClaimedLog<Name, Owner>, readonly WrittenClaim<Name, Owner>[]])[] {
+  const groups = new Map<ClaimedLog<Name, Owner>, WrittenClaim<Name, Owner>[]>()
+  for (const one of written) {
+    const rows = groups.get(one.claim.log)
+    if (rows === undefined) groups.set(one.claim.log, [one])
+    else rows.push(one)
+  }
+  return [...groups]
 }
 
 function lastOffset(written: readonly { readonly offset: bigint }[]): bigint {
