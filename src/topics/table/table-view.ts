@@ -19,7 +19,8 @@ import type { TakenRecord } from './rows.js'
 /** Defines how a table's records are applied to its view. */
 export interface TableRules<View, Key> {
   empty(): View
-  take(view: View, record: SettledRecord): TakenRecord<Key>
+  /** `next` is the record that is taken right after this one, if it has been read already. */
+  take(view: View, record: SettledRecord, next?: SettledRecord): TakenRecord<Key>
   /** Called with each record whose transaction was aborted. It can come before the records of earlier markers. */
   aborted?(view: View, record: SettledRecord): void
   /** Called when every transaction below `offset` has been committed or aborted. */
@@ -182,8 +183,8 @@ export class TableView<View, Key> {
   #take(records: readonly SettledRecord[], settledBelow: bigint): void {
     const changed: Key[] = []
     const hidden: Key[] = []
-    for (const record of records) {
-      const taken = this.#rules.take(this.#growing, record)
+    for (const [index, record] of records.entries()) {
+      const taken = this.#rules.take(this.#growing, record, records[index + 1])
       if (taken.kind === 'skipped') continue
       if (taken.kind !== 'taken') this.#report(taken.kind, record.offset, taken.reason)
       if (taken.key !== undefined) (taken.kind === 'foreign' ? hidden : changed).push(taken.key)
