@@ -137,7 +137,7 @@ export async function confluentConsumer(
 export const confluentReader: NodeReader = {
   name: `${confluent.name}, batches`,
   missing: confluent.missing,
-  fetchMiB: { near: 1, distant: 4, smallBatches: 1 },
+  fetchMiB: { near: 1, distant: 1, smallBatches: 1 },
   async connect(source) {
     const { topic, records } = source
     const consumer = await confluentConsumer(source, randomUUID())
