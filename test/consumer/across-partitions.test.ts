@@ -43,7 +43,31 @@ async function openLoop(options: Partial<CombinedReadOptions> = {}, topics: stri
   return { leadership, loop, next }
 }
 
+test('a send beside a loop checks offsets that are not of that loop only once', async () => {
+  createTopics(1)
+  const { leadership } = await openLoop()
+  let reads = 0
+  const one = {
+    partition: 0,
+    get offset() {
+      reads += 1
+      return '7'
+    },
+  }
+  const offsets = { consumerGroupId: 'other', topics: [{ topic: 'in', partitions: [one] }] }
+  await clock.settle(leadership.send([], { offsets }))
+  expect(reads).toBe(1)
+})
+
 describe('a batch', () => {
+  test('is as large with 200 partitions as with one, so a backlog needs as few transactions', async () => {
+    createTopics(200)
+    const { next } = await openLoop({ maxMessages: 5_000 })
+    for (const partition of indexes(200)) write(partition, numbers(25))
+    await clock.advance(1_000)
+    expect((await next()).messages).toHaveLength(5_000)
+  })
+
   test('holds the ready partitions of all topics, with the source of each message and their offsets', async () => {
     createTopics(3)
     const { next } = await openLoop({}, ['in', 'out'])
