@@ -58,12 +58,13 @@ test('skipping markers gives a committed reader the same batches, even after an 
       const abortedTransactions = log.flatMap(([producerId, kind], offset) =>
         kind === 'abort' ? [{ producerId, firstOffset: BigInt(offset) }] : [],
       )
-      const read = (skipsMarkers: boolean) => {
-        const batches = encodedBatches(bytesOf(log), { abortedTransactions, skipsMarkers })
-        const committed = batches.flatMap(({ committed }) => committed?.landmarkAt(0) ?? [])
+      const read = (skipsMarkers: boolean, maxRunBytes = 0) => {
+        const batches = encodedBatches(bytesOf(log), { abortedTransactions, skipsMarkers, maxRunBytes })
+        const parts = batches.flatMap((batch) => batch.committed?.split() ?? batch)
+        const committed = parts.flatMap(({ committed }) => committed?.landmarkAt(0) ?? [])
         return [batches.at(-1)?.lastOffset, ...committed.map(({ lastOffset }) => lastOffset)]
       }
-      expect(read(true)).toEqual(read(false))
+      expect([read(true), read(true, 300)]).toEqual([read(false), read(false)])
     }),
   )
 })
