@@ -7,6 +7,7 @@ import { expect, test, vi } from 'vitest'
 import { FetchBuffer } from '../../src/consumer/fetch/fetch-buffer.js'
 import { ReadBudget } from '../../src/consumer/fetch/read-budget.js'
 import { type TimedRecord, timedRecord } from '../../src/consumer/fetch/taking.js'
+import { messageMaker } from '../../src/consumer/messages.js'
 import type { Decoders } from '../../src/kafka/requests/record-types.js'
 import { encodedBatches } from '../../src/kafka/wire/bytes/encoded-batches.js'
 import { encodeBatch, sealBatch } from '../../src/kafka/wire/bytes/record-batch.js'
@@ -128,6 +129,33 @@ test.each(['snappy', 'xerial', 'lz4'] as const)('1,000 small batches of %s take 
 test.each(['gzip', 'zstd'] as const)('batches of %s are decoded together', async (packing) => {
   const batches = encodedBatches(Buffer.concat(orders(packing)), { maxRunBytes: 2 ** 20 })
   expect([batches.length, (await recordsOf(batches)).length]).toEqual([1, 2_000])
+})
+
+test('messages have the exact offset and time of their records, however large those are', async () => {
+  const edges = fc.constantFrom(
+    0n,
+    999n,
+    10n ** 6n,
+    2n ** 31n,
+    2n ** 32n,
+    1_800_000_000_000n,
+    2n ** 52n,
+    2n ** 53n,
+    2n ** 62n,
+  )
+  const nearEdge = fc.tuple(edges, fc.bigInt(-3n, 3n)).map(([edge, distance]) => edge + distance)
+  const times = fc.array(nearEdge, { minLength: 1, maxLength: 6 })
+  const property = fc.asyncProperty(nearEdge, times, async (near, timestamps) => {
+    const base = near < 0n ? 0n : near
+    const records = timestamps.map((timestamp) => ({ key: null, value: null, headers: [], timestamp }))
+    const batch = encodeBatch({ producerId: -1n, producerEpoch: -1, baseSequence: -1, transactional: false, records })
+    batch.writeBigInt64BE(base)
+    const taken = await bufferOf([batch]).take(messageMaker(true), { records: 9, bytes: 9 })
+    expect(taken.records).toMatchObject(
+      timestamps.map((time, n) => ({ offset: `${base + BigInt(n)}`, timestamp: `${time}` })),
+    )
+  })
+  await fc.assert(property, { seed: 3, numRuns: 300 })
 })
 
 test('a position within a run has the landmark of the batch that was read last', async () => {
