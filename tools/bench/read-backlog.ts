@@ -58,7 +58,7 @@ interface Shape {
 
 const valueBytes = 200
 const mebibyte = 1024 * 1024
-const javaFetchMiB: FetchMiB = { near: 4, distant: 4, smallBatches: 1 }
+const javaFetchMiB: FetchMiB = { near: 1, distant: 4, smallBatches: 1 }
 
 async function timed(records: number, read: Reading['read']): Promise<Pass> {
   let [left, bytes, ms] = [records, 0, 0]

@@ -125,7 +125,8 @@ async function checkFirstPass(
   check('The number of right records in the output', right.length, records)
   const admin = kafkaAt(brokers).admin()
   await admin.connect()
-  const [committed] = await admin.fetchOffsets({ groupId, topics: [input] }).finally(() => admin.disconnect())
+  const [committed] = await admin.fetchOffsets({ groupId, topics: [input] })
+  await admin.disconnect()
   check('The committed offset', committed?.partitions[0]?.offset, `${records}`)
 }
 

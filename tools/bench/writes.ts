@@ -25,6 +25,8 @@ export interface Load {
   readonly isKeyed?: boolean
   /** Whether the Java client writes three headers like the library's stamp. */
   readonly hasHeaders?: boolean
+  /** Whether single writes give a rate too. A median of their times would hide that some wait long. */
+  readonly isRate?: boolean
   /** If set, a round has so many writes, and its sample is the kB that one of them allocates. Only for single sends. */
   readonly countedWrites?: number
 }
@@ -65,7 +67,7 @@ export async function inTransactions(load: Load, write: Writer, close: () => Pro
   return {
     async round() {
       const times = await write(roundMs)
-      return load.inFlight === 1 ? times : [rate(load.inFlight * times.length, sum(times))]
+      return load.inFlight === 1 && !load.isRate ? times : [rate(load.inFlight * times.length, sum(times))]
     },
     close,
   }
@@ -282,11 +284,11 @@ export const writeMeasures: readonly Measure[] = [
   {
     name: 'write-one-default-broker',
     title: "Fenced writes of 200 bytes, one at a time, with the broker's default retry delay",
-    unit: 'ms',
-    better: 'lower',
+    unit: 'records/s',
+    better: 'higher',
     ...rounds,
     ownCluster: (_bench, signal) => warmCluster({ nodes: 1, hasDefaultRetries: true }, signal),
-    subjects: [javaClient(single), mandate(single)],
+    subjects: [javaClient({ ...single, isRate: true }), mandate({ ...single, isRate: true })],
   },
   manyInFlight(512, 200),
   manyInFlight(512, 1_000),
