@@ -89,6 +89,23 @@ test(
 )
 
 test(
+  'a partition that takes no padding does not keep failing the reads of the others',
+  onRunningClock(async () => {
+    await acquireAll(startStore('a').store, 'a')
+    await pause(ttl + 1_000)
+    cluster.rule(
+      { times: Number.POSITIVE_INFINITY, when: ({ request }) => partitionsOf(request).includes(7) },
+      { do: 'answer', errorCode: 87 },
+    )
+    const { store } = startStore('b')
+    const round = () => Promise.allSettled(groups.map((group) => store.owners(group)))
+    await round()
+    const outcomes = await round()
+    expect(outcomes.map(({ status }) => status)).toEqual(groups.map((_, at) => (at === 7 ? 'rejected' : 'fulfilled')))
+  }),
+)
+
+test(
   'a lost marker fails only the call of its partition',
   onRunningClock(async () => {
     const { store } = startStore('a')

@@ -5,7 +5,7 @@ import { LeaseStore } from '../../src/leases/index.js'
 import type { ManualClock } from '../../src/testing/clock.js'
 import type { MemoryLink } from '../../src/testing/memory/connection.js'
 import { interposed } from '../support/interposed.js'
-import { silentLogger } from '../support/logger.js'
+import { warningsTo } from '../support/logger.js'
 import { clock, cluster, freshCluster, newClient, withDelays } from '../support/memory.js'
 
 interface Wall {
@@ -17,8 +17,11 @@ export interface Process {
   readonly client: CoordinationClient
   readonly link: MemoryLink
   readonly wall: Wall
+  readonly warnings: readonly string[]
   /** Holds back the next request of this API. Resolves when it has come, with how to let it go. */
   holdNext(api: string): Promise<() => void>
+  /** Holds back all responses of this API, until the returned function is called. */
+  holdResponses(api: string): () => void
 }
 
 export const brokersWall: Wall = { aheadMs: 0 }
@@ -36,18 +39,28 @@ export function startStore(memberId: string, aheadMs = 0): Process {
   const wall = { aheadMs }
   const link = cluster.link()
   const holds = new Map<string, (go: () => void) => void>()
-  const kafka = interposed(link, ({ request: { api } }, pass) => {
+  const gates = new Map<string, Promise<void>>()
+  const kafka = interposed(link, async ({ request: { api } }, pass) => {
     const hold = holds.get(api)
     holds.delete(api)
-    return hold === undefined ? pass() : new Promise<void>(hold).then(pass)
+    const response = await (hold === undefined ? pass() : new Promise<void>(hold).then(pass))
+    await gates.get(api)
+    return response
   })
-  const client = newClient({ kafka, memberId, logger: silentLogger, runtime: runtimeOn(clock, wall) })
+  const warnings: string[] = []
+  const client = newClient({ kafka, memberId, logger: warningsTo(warnings), runtime: runtimeOn(clock, wall) })
   return {
     store: new LeaseStore({ client }),
     client,
     link,
     wall,
+    warnings,
     holdNext: (api) => new Promise((resolve) => holds.set(api, resolve)),
+    holdResponses: (api) => {
+      let resume = (): void => undefined
+      gates.set(api, new Promise((resolve) => (resume = resolve)))
+      return resume
+    },
   }
 }
 
