@@ -187,6 +187,20 @@ test('a value that is kept does not hold the other batches of its run', async ()
   )
 })
 
+test.each([
+  ['a single batch', 'none', 1],
+  ['a run', 'none', 1_000],
+  ['a compressed run', 'lz4', 1_000],
+] as const)('the transfer of a value of %s leaves the other messages whole', async (_, packing, batches) => {
+  const buffer = bufferOf(logOf(Array.from({ length: batches }, () => ({ packing, values: ['a', 'b', 'c'] }))))
+  const [first, second] = (await buffer.take(timedRecord, { records: 2, bytes: 2 ** 20 })).records
+  const memory = first?.value?.buffer as ArrayBuffer
+  // Node.js 20 copies such a buffer, and later versions refuse it.
+  await Promise.allSettled([(async () => structuredClone(memory, { transfer: [memory] }))()])
+  const { records } = await drain(buffer)
+  expect([second, ...records].map((record) => record?.value).join('')).toBe('abc'.repeat(batches).slice(1))
+})
+
 test('one of 1,000 partitions decompresses at most its share and one run in advance', async () => {
   const budget = new ReadBudget()
   for (let other = 1; other < 1_000; other += 1) budget.join()

@@ -1,8 +1,9 @@
-/** `gracefulShutdown` and `exitNotice` on real Bun and Deno, and on Node.js for comparison. */
+/** `gracefulShutdown`, `exitNotice` and decompression on real Bun and Deno, and on Node.js for comparison. */
 import { join } from 'node:path'
-import { describe } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { testEndings } from '../../shutdown/exits.js'
-import { testDrain, testWaits } from '../../shutdown/on-runtime.js'
+import { offline, testDrain, testWaits } from '../../shutdown/on-runtime.js'
+import { Child, compiledProgram } from '../../support/child.js'
 import { installed } from '../../support/installed.js'
 
 const bin = join(await installed('runtimes'), 'node_modules/.bin')
@@ -21,4 +22,12 @@ describe.each([
   testDrain(command)
   testWaits(command)
   describe('exitNotice', () => testEndings(command, unnoticed[name]))
+
+  test('zlib decompresses joined frames of zstd, and an empty batch', async () => {
+    const [executable, ...flags] = command
+    const program = compiledProgram('test/system/runtimes/programs/decompression.js')
+    const child = Child.run(name, executable, [...flags, program], offline)
+    expect(await child.next('decompressed')).toMatchObject({ joined: 'one two three', empty: '' })
+    await child.ended
+  })
 })

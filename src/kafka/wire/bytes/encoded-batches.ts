@@ -5,6 +5,7 @@
  * object and one buffer, without the markers and aborted batches that lay between them.
  */
 import { Buffer } from 'node:buffer'
+import { untransferable } from '../../../base/untransferable.js'
 import type { CommittedPartition } from '../../requests/api-table.js'
 import { committedFilter } from '../../requests/committed.js'
 import { lacksRecords } from '../../requests/holes.js'
@@ -53,7 +54,7 @@ export function encodedBatches(
   const batches: EncodedBatch[] = []
   const isCommitted = committedFilter(abortedTransactions)
   let span: Span | undefined
-  // Each abort marker ends an entry in the broker's list of aborted transactions, even if its records are gone.
+  // No abort marker is skipped, because each ends an entry in the broker's list of aborted transactions.
   forEachBatch(bytes, decompressed, skipsMarkers === true ? 'commits' : 'none', (view, at, end) => {
     const header = headerOf(bytes, view, at, end, decompressed)
     const isKept = isCommitted(header)
@@ -119,6 +120,8 @@ function batchOf(
 ): EncodedBatch {
   // A few bytes from Node's pool would keep a whole slab in memory while they wait in a buffer.
   const stored = Buffer.allocUnsafeSlow(committedBytes)
+  // A user may expect a small value to lie in that pool, which no transfer can empty.
+  if (count === 1 && committedBytes < Buffer.poolSize / 2) untransferable(stored)
   for (let index = 0, filled = 0; index < bounds.length; index += 2)
     filled += response.copy(stored, filled, bounds[index], bounds[index + 1])
   const { lastOffset, partitionLeaderEpoch, producerId, maxTimestamp } = last
