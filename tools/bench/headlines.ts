@@ -41,16 +41,6 @@ const comparisons: readonly Headline[] = [
     rivals: allClients,
     floor,
   },
-  { measure: 'read-backlog', title: 'Reading a backlog', better: 'higher', rivals: allClients },
-  { measure: 'read-distant', title: 'Reading a backlog, 5 ms of network', better: 'higher', rivals: allClients },
-  ...['gzip', 'snappy', 'lz4', 'zstd'].map(
-    (codec): Headline => ({
-      measure: `read-small-${codec}`,
-      title: `Reading batches of 2 records, ${codec}`,
-      better: 'higher',
-      rivals: allClients,
-    }),
-  ),
   { measure: 'shard-throughput', title: 'Read, transform and write', better: 'higher', rivals: allClients },
   { measure: 'call-remote-one', title: 'One remote call', better: 'lower', rivals: callers },
   { measure: 'call-remote-all', title: 'CPU time per call, 256 in flight', better: 'lower', rivals: callers },
@@ -64,6 +54,19 @@ const comparisons: readonly Headline[] = [
     rivals: [['PostgreSQL, synchronous_commit on, pool of 32, one call of a stored function', 'PostgreSQL'], streams],
   },
   { measure: 'durable-restore', title: 'Starting with a million entities', better: 'lower', rivals: [streams] },
+]
+
+const reads: readonly Headline[] = [
+  { measure: 'read-backlog', title: 'Reading a backlog', better: 'higher', rivals: allClients },
+  { measure: 'read-distant', title: 'Reading a backlog, 5 ms of network', better: 'higher', rivals: allClients },
+  ...['gzip', 'snappy', 'lz4', 'zstd'].map(
+    (codec): Headline => ({
+      measure: `read-small-${codec}`,
+      title: `Reading batches of 2 records, ${codec}`,
+      better: 'higher',
+      rivals: allClients,
+    }),
+  ),
 ]
 
 const java = ['Java client'] as const
@@ -89,4 +92,4 @@ const crashes: readonly Headline[] = [
 ]
 
 /** By the name of the page of results that has their figures. */
-export const headlines: Readonly<Record<string, readonly Headline[]>> = { comparisons, crashes, services }
+export const headlines: Readonly<Record<string, readonly Headline[]>> = { comparisons, reads, crashes, services }

@@ -8,7 +8,15 @@ import type { Summary } from './statistics.js'
 import { jointTableOf } from './table.js'
 
 /** The pages that `--page` renews. */
-export const pageNames: readonly string[] = ['comparisons', 'crashes', 'services', 'roles', 'entities', 'starts']
+export const pageNames: readonly string[] = [
+  'comparisons',
+  'reads',
+  'crashes',
+  'services',
+  'roles',
+  'entities',
+  'starts',
+]
 
 const run = /^<!-- bench (.+) -->\n(?:\n((?:\|.*\n)+))?(?:\nMeasured at (.+)\n)?/gm
 

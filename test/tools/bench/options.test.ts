@@ -44,7 +44,10 @@ test.each([
   [['--brokers', '3', '--delay', '0.5'], '--delay takes whole milliseconds from 1 to 100, not "0.5"'],
   [['--delay', '6'], '--delay is a time between brokers, so add --brokers 3'],
   [['--shrink', '101'], '--shrink takes a number from 1 to 100, not "101"'],
-  [['--page', 'scale'], '--page takes one of comparisons, crashes, services, roles, entities, starts, not "scale"'],
+  [
+    ['--page', 'scale'],
+    '--page takes one of comparisons, reads, crashes, services, roles, entities, starts, not "scale"',
+  ],
   [['--page', 'roles', '--shrink', '10'], '--page takes no other option but --json'],
   [['--round', '1'], "Unknown option '--round'"],
 ])('%j is refused with a reason', (args, reason) => {

@@ -79,9 +79,6 @@ export const kafkajsReader: NodeReader = {
   },
 }
 
-/** The stream has room for two Fetches, so that it fetches while its reader works. */
-const platformaticStream = { mode: 'earliest', batch: 1_000, highWaterMark: 50_000 } as const
-
 export function platformaticConsumer(
   { brokers, fetchBytes }: Source,
   groupId: string,
@@ -100,13 +97,13 @@ export function platformaticConsumer(
 export const platformaticReader: NodeReader = {
   name: `${platformatic.name}, batches`,
   missing: platformatic.missing,
-  fetchMiB: { near: 4, distant: 4, smallBatches: 4 },
+  fetchMiB: { near: 2, distant: 4, smallBatches: 1 },
   async connect(source) {
     const consumer = platformaticConsumer(source, randomUUID())
     await consumer.findGroupCoordinator()
     return {
       async read(count) {
-        const batches = await consumer.consume({ topics: [source.topic], ...platformaticStream })
+        const batches = await consumer.consume({ topics: [source.topic], mode: 'earliest', batch: true })
         for await (const { messages } of batches) if (count(messages) <= 0) return
       },
       close: () => consumer.close(true),
