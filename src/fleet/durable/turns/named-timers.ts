@@ -61,7 +61,7 @@ export function withTimer(
 ): readonly StoredTimer[] {
   const changed = timers.filter(({ name }) => name !== timer.name)
   if (changed.length === maxTimers) {
-    const message = `The timer ${JSON.stringify(timer.name)} was not set, because ${named(names)} has ${maxTimers} named timers, which is the limit; keep the times in the state, and set one timer for the earliest`
+    const message = `The timer ${JSON.stringify(timer.name)} was not set, because ${named(names)} has ${maxTimers} named timers, which is the limit; send the entity a message with afterMs instead, which has no such limit but cannot be cancelled`
     throw coordinationError('CONFIG', message, { option: 'name' })
   }
   changed.splice(changed.findLastIndex(({ dueAt }) => dueAt <= timer.dueAt) + 1, 0, timer)
