@@ -4,7 +4,7 @@ import { defineEntity } from '../../../src/entities/index.js'
 import { MemoryNetwork } from '../../../src/testing/memory-network.js'
 import { recordOf } from '../../support/input-topic.js'
 import { clock, cluster, newClient, pause, useCluster, withDelays } from '../../support/memory.js'
-import { recipeOf } from './recipe-trial.js'
+import { firstCodeOf, recipeOf } from './recipe-trial.js'
 import { run } from './run-in-memory.js'
 
 useCluster(withDelays)
@@ -165,7 +165,7 @@ test('a removed customer leaves no event for the next one of its name', async ()
   const posted: string[] = []
   const fetch = async (_: string, { body }: { body: string }) => new Response(String(posted.push(body)))
   const code = `${recipeOf('failing-messages.md', '## Pause an entity')}
-    \n${recipeOf('failing-messages.md', '### Delete a paused entity')}
+    \n${firstCodeOf('docs/reference/messages.md', '### Delete a paused entity')}
     const [customers, sender] = [await Customer.serve({ client }), await client.acquire('sender')]
     await customers.get('acme').pause()
     await sender.send([1, 2, 3].map((event) => Customer.message('acme').deliver(event)))

@@ -23,7 +23,11 @@ const passes = { do: 'delay', ms: 0 } as const
 
 /** The first block of code below a heading of a guide, or of the whole guide. */
 export function recipeOf(guide: string, heading?: string): string {
-  const page = `docs/guides/${guide}`
+  return firstCodeOf(`docs/guides/${guide}`, heading)
+}
+
+/** As `recipeOf`, for any page. */
+export function firstCodeOf(page: string, heading?: string): string {
   const [, code] = /^```[jt]s\n([\s\S]*?)^```$/m.exec(heading ? sectionOf(page, heading) : textOf(page)) ?? []
   if (code === undefined) throw new Error(`${page} has no code below "${heading}"`)
   return code
