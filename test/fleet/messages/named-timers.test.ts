@@ -346,6 +346,13 @@ describe('a fake entity', () => {
     expect(timers).toEqual([{ dueAt: 0, body: [1] }, undefined])
   })
 
+  test('advises a delayed message at the limit', async () => {
+    const call = fake().update((_, turn) => {
+      for (let n = 0; n <= 100; n++) turn.setTimer(`t${n}`, 0, { at: 0 })
+    })
+    await expect(call).rejects.toThrow(/"t100" was not set, .* send the entity a message with afterMs/)
+  })
+
   test('refuses each call of a turn that has ended', async () => {
     const [turn] = await fake().update((_, given) => [given] as const)
     const calls = [
