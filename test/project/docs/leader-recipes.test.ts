@@ -1,13 +1,13 @@
 /** The short examples in the guides to roles, jobs and shards, run as they are printed, in virtual time. */
 import { once } from 'node:events'
-import { beforeEach, describe, expect, test, vi } from 'vitest'
+import { beforeEach, describe, expect, type Mock, test, vi } from 'vitest'
 import { sleep } from '../../../src/base/runtime.js'
 import { Fleet } from '../../../src/fleet/index.js'
 import type { CoordinationClient, Leadership } from '../../../src/index.js'
 import { LeaseStore } from '../../../src/leases/index.js'
 import { numbers, recordOf, write } from '../../support/input-topic.js'
 import { clock, cluster, failure, pause, until, useCluster, values, watchedClient } from '../../support/memory.js'
-import { sectionOf } from './pages.js'
+import { sectionOf, textOf } from './pages.js'
 import { recipeOf } from './recipe-trial.js'
 import { run } from './run-in-memory.js'
 import { snippetsOf } from './snippets.js'
@@ -281,6 +281,20 @@ describe('a job', () => {
     await stop(next)
   })
 
+  test("of the guide's first example sends once, although its run is repeated", async () => {
+    clock.stepWall(Date.parse('2027-03-26T01:59:50Z') - clock.wallNow())
+    const [job] = snippetsOf('jobs.md', textOf('docs/guides/jobs.md'))
+    const running = run(job?.code ?? '', client)
+    await until(() => values('reports').length === 1, 20_000)
+    await clock.settle(client.trigger('nightly-report', { due: Date.parse('2027-03-26T02:00:00Z') }))
+    await clock.advance(10_000)
+    expect(await clock.settle(client.runs('nightly-report'))).toContainEqual(
+      expect.objectContaining({ outcome: 'done', attempt: 2 }),
+    )
+    expect(values('reports')).toEqual(['the report'])
+    await stop(running)
+  })
+
   test('is repeated by hand, paused and resumed', async () => {
     const attempts: number[] = []
     void client.schedule('nightly-report', '0 3 * * *', async (_, { attempt }) => {
@@ -329,10 +343,14 @@ describe('a shard', () => {
     await stop(running)
   }
 
+  /** A loop's first batch has one message, so a repeat of it shows as a second '0'. */
+  const handledBy = (handler: Mock): string[] =>
+    handler.mock.calls.flatMap(([messages]) => messages.map(({ value }: { value: unknown }) => String(value)))
+
   test('repeats the batch that it could not save', async () => {
     const save = vi.fn().mockRejectedValueOnce(new Error('down'))
     await finish('saver', example('shards.md', 'Retry a failed batch', { fleet, save }))
-    expect(save.mock.calls.map(([messages]) => messages.length)).toEqual([25, 25])
+    expect(handledBy(save)).toEqual(['0', ...orders])
   })
 
   test('repeats the batch whose upload hung', async () => {
@@ -344,7 +362,7 @@ describe('a shard', () => {
     }
     const given = { fleet, upload, AbortSignal: { timeout } }
     await finish('uploader', example('shards.md', 'Recover from a handler that hangs', given, inShard))
-    expect(upload).toHaveBeenCalledTimes(2)
+    expect(handledBy(upload)).toEqual(['0', ...orders])
   })
 
   test('handles ten messages at a time', async () => {
