@@ -30,7 +30,8 @@ function reasonToRefuse(action: string): string | undefined {
 
 /** Has no await, so no other request can come between the checks and the effect. */
 function obey(headers: IncomingHttpHeaders, action: string): [status: number, text: string] {
-  const [term, offset, id] = [String(headers['mandate-term']), String(headers['command-offset']), headers['command-id']]
+  const [term, offset] = [String(headers['mandate-term']), String(headers['command-offset'])]
+  const id = headers['command-id'] ?? `command ${offset}`
   if (!/^\d+$/.test(term) || !/^\d+$/.test(offset)) return [400, 'Send the headers mandate-term and command-offset']
   if (BigInt(term) < BigInt(state.term)) return [409, `refuses ${id}: term ${term} is over`]
   if (BigInt(offset) <= BigInt(state.offset)) {

@@ -112,7 +112,7 @@ describeWithKafka('the recipes of the manual', { nodes: 1, transactionVersion: 2
 
   async function cursor(): Promise<Trial> {
     const trial = await trialWith(['vouchers'])
-    const [code, names] = [recipeOf('relay.md', '## Keep a cursor in a checkpoint'), ['vouchers', 'issuer']]
+    const [code, names] = [recipeOf('checkpoints.md', '## Keep a cursor in a checkpoint'), ['vouchers', 'issuer']]
     await trial.crash(code, names, 'vouchers')
     const program = trial.start(code, names)
     expect(await program.ended, program.output).toBe(0)
