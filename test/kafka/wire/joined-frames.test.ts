@@ -73,40 +73,42 @@ describe('lz4', () => {
 
 const { zstdCompressSync } = zlib as { zstdCompressSync?: (content: Buffer, options: object) => Buffer }
 
-describe.skipIf(zstdCompressSync === undefined)("Node's zstd", () => {
-  const codec = codecNames.indexOf('zstd')
-  const checksumFlag = 201
-  const pack = (content: Buffer) => zstdCompressSync?.(content, { params: { [checksumFlag]: 1 } }) as Buffer
+// Node.js 20 has no zstd of its own, so the library does not use this code there.
+if (zstdCompressSync !== undefined)
+  describe("Node's zstd", () => {
+    const codec = codecNames.indexOf('zstd')
+    const checksumFlag = 201
+    const pack = (content: Buffer) => zstdCompressSync(content, { params: { [checksumFlag]: 1 } })
 
-  test('frames give their contents, and a wrong checksum is found', async () => {
-    const contents = fc.array(anyContent, { minLength: 1, maxLength: 80, size: 'max' })
-    const property = fc.asyncProperty(contents, fc.nat(), async (contents, pick) => {
-      const frames = contents.map(pack)
-      expect((await decompressTogether(codec, frames)).equals(Buffer.concat(contents))).toBe(true)
-      const damaged = withLastBitFlipped(frames, pick % frames.length)
-      await expect(decompressTogether(codec, damaged)).rejects.toThrow(/checksum/)
+    test('frames give their contents, and a wrong checksum is found', async () => {
+      const contents = fc.array(anyContent, { minLength: 1, maxLength: 80, size: 'max' })
+      const property = fc.asyncProperty(contents, fc.nat(), async (contents, pick) => {
+        const frames = contents.map(pack)
+        expect((await decompressTogether(codec, frames)).equals(Buffer.concat(contents))).toBe(true)
+        const damaged = withLastBitFlipped(frames, pick % frames.length)
+        await expect(decompressTogether(codec, damaged)).rejects.toThrow(/checksum/)
+      })
+      await fc.assert(property, { seed: 3, numRuns: 25 })
     })
-    await fc.assert(property, { seed: 3, numRuns: 25 })
-  })
 
-  test.each([65_535, 65_536, 65_537, 131_072])('%i bytes arrive whole', async (length) => {
-    const content = randomBytes(length)
-    const plain = await decompressTogether(codec, [content.subarray(0, 99), content.subarray(99)].map(pack))
-    expect(plain.equals(content)).toBe(true)
-  })
+    test.each([65_535, 65_536, 65_537, 131_072])('%i bytes arrive whole', async (length) => {
+      const content = randomBytes(length)
+      const plain = await decompressTogether(codec, [content.subarray(0, 99), content.subarray(99)].map(pack))
+      expect(plain.equals(content)).toBe(true)
+    })
 
-  test('frames that expand too much are refused, and so are other bytes behind them', async () => {
-    const frame = pack(Buffer.from('order'))
-    await expect(decompressTogether(codec, [frame, pack(Buffer.alloc(2 ** 24))])).rejects.toThrow('more than')
-    await expect(decompressTogether(codec, [frame, Buffer.from('not a frame')])).rejects.toThrow(MalformedError)
-  })
+    test('frames that expand too much are refused, and so are other bytes behind them', async () => {
+      const frame = pack(Buffer.from('order'))
+      await expect(decompressTogether(codec, [frame, pack(Buffer.alloc(2 ** 24))])).rejects.toThrow('more than')
+      await expect(decompressTogether(codec, [frame, Buffer.from('not a frame')])).rejects.toThrow(MalformedError)
+    })
 
-  test('1,000 frames take one engine', async () => {
-    const frames = orders.map(pack)
-    const engines = new Set<number>()
-    const hook = createHook({ init: (id, type) => void (type === 'ZLIB' && engines.add(id)) }).enable()
-    onTestFinished(() => void hook.disable())
-    expect((await decompressTogether(codec, frames)).equals(Buffer.concat(orders))).toBe(true)
-    expect(engines.size).toBe(1)
+    test('1,000 frames take one engine', async () => {
+      const frames = orders.map(pack)
+      const engines = new Set<number>()
+      const hook = createHook({ init: (id, type) => void (type === 'ZLIB' && engines.add(id)) }).enable()
+      onTestFinished(() => void hook.disable())
+      expect((await decompressTogether(codec, frames)).equals(Buffer.concat(orders))).toBe(true)
+      expect(engines.size).toBe(1)
+    })
   })
-})
