@@ -174,11 +174,11 @@ test('a poll with an own id gets a new answer if it waits for longer than idMs',
   expect(answers).toEqual([0, 10])
 })
 
-test('an expired own id takes effect after an operator has said repeat, also behind a postponement', async () => {
-  const steps = ['undo', 'postpone']
+/** An order whose attempts each take one of `steps`. Resolves when its own id has expired. */
+async function undoneOrder(steps: string[], afterMs: number) {
   const world = await shop(async (turn) => {
     const [step, ann] = [steps.shift(), turn.of(Bank).get('ann')]
-    if (step === 'postpone') return turn.postpone({ afterMs: 2 * leaseMs })
+    if (step === 'postpone') return turn.postpone({ afterMs })
     await ann.deposit(10, { id: 'order-1' })
     if (step !== 'undo') return
     await ann.withdraw(10)
@@ -189,6 +189,12 @@ test('an expired own id takes effect after an operator has said repeat, also beh
   const orders = await world.start([Orders])
   await world.order()
   await clock.advance(outageMs)
+  return { world, orders }
+}
+
+test('an expired own id takes effect after an operator has said repeat, also behind a postponement', async () => {
+  const steps = ['undo', 'postpone']
+  const { world, orders } = await undoneOrder(steps, 2 * leaseMs)
   expect(steps).toEqual(['postpone'])
   const place = { topic: stateTopic, partition: 0, entity: 'order' as EntityName }
   await clock.settle(sendCommand(internalsOf(orders.client), place, { kind: 'retry', innerCalls: 'repeat' }, {}))
@@ -203,19 +209,7 @@ test.each([
   ['at once', ['undo']],
   ['behind a postponement', ['undo', 'postpone']],
 ])('an expired own id takes effect after an owner of 2.0 has stored a repeat, %s', async (_, steps) => {
-  const world = await shop(async (turn) => {
-    const [step, ann] = [steps.shift(), turn.of(Bank).get('ann')]
-    if (step === 'postpone') return turn.postpone({ afterMs: 500 })
-    await ann.deposit(10, { id: 'order-1' })
-    if (step !== 'undo') return
-    await ann.withdraw(10)
-    world.state.charged += 1
-    throw new Error('The carrier is down')
-  })
-  await world.start([Bank])
-  const orders = await world.start([Orders])
-  await world.order()
-  await clock.advance(outageMs)
+  const { world, orders } = await undoneOrder(steps, 500)
   await clock.settle(gracefulShutdown({ client: orders.client, signals: [] })())
   const key = cluster.committed(stateTopic).find((one) => String(one.key).startsWith('/a/'))?.key ?? null
   const released = '{"version":0,"failures":1,"caused":1,"deaths":0,"unfinished":0,"postponed":{"count":1},"cutOff":1}'
