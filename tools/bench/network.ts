@@ -73,7 +73,7 @@ function relay(client: Socket, address: Address): void {
     }
     rest = chunk
   }
-  // What the next read fills. Fresh memory is slow, so it is replaced only while a part of it still waits.
+  // The buffer of the next read. Fresh memory is slow, so it is replaced only while a part of it still waits.
   let room = Buffer.allocUnsafe(readBytes)
   const onread = {
     buffer(): Buffer {

@@ -51,7 +51,7 @@ interface Shape {
   readonly backlog: string
   readonly fill: (bench: Bench) => Promise<Filled>
   readonly tuning: keyof FetchMiB
-  /** What a proxy adds to each round trip between the client and a broker. Default: there is no proxy. */
+  /** The delay that a proxy adds to each round trip between the client and a broker. Default: there is no proxy. */
   readonly roundTripMs?: number
   readonly missingForKafkajs?: (() => string | undefined) | undefined
 }

@@ -129,7 +129,7 @@ export class Shop {
     })
   }
 
-  /** What the orders' accounts have paid, and the orders that were not charged once or were shipped on a later charge. */
+  /** Sums the payments. An order is wrong if it was not charged once, or was shipped on a later charge. */
   async audit(orders: readonly Order[]): Promise<{ readonly paid: number; readonly wrong: readonly Order[] }> {
     const accounts = await this.#stored<AccountState>('accounts')
     const chargesOf = ({ account, name }: Order): number => accounts.get(account)?.charges[name] ?? 0

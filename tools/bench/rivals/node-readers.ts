@@ -15,7 +15,7 @@ export interface Reading {
   close(): Promise<unknown>
 }
 
-/** What a client is to read, and how. */
+/** The topic that a client reads, and the size of its Fetches. */
 export interface Source {
   readonly brokers: readonly string[]
   readonly topic: string

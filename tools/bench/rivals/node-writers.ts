@@ -6,7 +6,7 @@ import { inTransactions, type Load, repeating } from '../writes.js'
 import { type Confluent, called, confluent, type Platformatic, platformatic } from './node-clients.js'
 
 export const timeoutMs = 30_000
-/** What a broker takes by default. */
+/** The largest batch that a broker accepts by default. */
 const maxBatchBytes = 1024 * 1024
 
 export function platformaticProducer(

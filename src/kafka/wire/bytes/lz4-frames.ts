@@ -42,8 +42,8 @@ const descriptors = { plain: 0x6050fb, withBlockChecksums: 0x705084 }
 /**
  * Decompresses the blocks of all frames as one frame. Throws `MalformedError` unless their headers are alike.
  *
- * That frame cannot have the checksums of its parts. But the checksum of a block is the same function. So a second
- * frame stores the content of each part as a block, and `decompress` verifies those.
+ * The joined frame cannot have the checksums of its parts. But lz4 checks a block with the same hash as a content.
+ * So a second frame stores the content of each part as a block, and `decompress` verifies those.
  */
 export async function joinLz4(
   frames: readonly Buffer[],
@@ -110,7 +110,7 @@ function blocksEnd(frame: Buffer): number {
   return frame.length - (hasChecksum(frame) ? 2 : 1) * wordLength
 }
 
-/** What a frame with a usual header decompresses to. Such a header does not say it, so the blocks are added up. */
+/** The decompressed length of a frame. A usual header lacks that length, so the blocks are added up. */
 function contentLength(frame: Buffer): number {
   let length = 0
   for (let at = headerLength; at < blocksEnd(frame); ) {
