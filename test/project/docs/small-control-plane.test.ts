@@ -9,7 +9,7 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { gracefulShutdown } from '../../../src/index.js'
-import { startDevBroker } from '../../../src/testing/index.js'
+import { type MemoryCluster, type RequestMatch, startDevBroker } from '../../../src/testing/index.js'
 import { eventually } from '../../support/eventually.js'
 import { textOf } from './pages.js'
 import { recipeOf } from './recipe-trial.js'
@@ -58,13 +58,57 @@ async function startReplica(env: Readonly<Record<string, string>>) {
   return { post, stop, errors }
 }
 
-test('a standby responds with 503, and then delivers in order what the former leader could not', async () => {
+async function startSite(isOnline: () => boolean) {
   const broker = await startDevBroker()
   onTestFinished(() => broker.close())
   broker.cluster.createTopic('pump')
+  const device = await startDevice(isOnline)
+  return { cluster: broker.cluster, device, env: { KAFKA_BROKERS: String(broker.bootstrap), DEVICE: device.url } }
+}
+
+const [invalidTxnState, invalidRecord] = [48, 87]
+
+const ofPump: RequestMatch = {
+  api: 'Produce',
+  when: ({ request }) => request.api === 'Produce' && request.topics.some(({ topic }) => topic === 'pump'),
+}
+
+function refuseRecord(cluster: MemoryCluster): void {
+  cluster.rule(ofPump, { do: 'answer', errorCode: invalidRecord })
+}
+
+/** Kafka commits the next command. The response is lost, and the leader's retry of the commit fails. */
+function hideCommit(cluster: MemoryCluster): void {
+  const { treated } = cluster.rule(ofPump, { do: 'delay', ms: 0 })
+  const commit: RequestMatch = { api: 'EndTxn', when: () => treated.length > 0 }
+  cluster.rule(commit, { do: 'cutAnswer' })
+  cluster.rule(commit, { do: 'answer', errorCode: invalidTxnState })
+}
+
+test.each([
+  ['the outcome of its commit is unknown', hideCommit, 502],
+  ['Kafka refuses its record', refuseRecord, 503],
+])('a caller that retries each 503 stores its command once if %s', async (_, disturb, expected) => {
+  const { cluster, device, env } = await startSite(() => true)
+  const { post } = await startReplica(env)
+  await eventually(async () => (await post('open')) === 202)
+
+  disturb(cluster)
+  const status = await post('toggle')
+  if (status === 503) await eventually(async () => (await post('toggle')) === 202)
+  await eventually(async () => (await post('close')) === 202)
+  expect(cluster.committed('pump').map(({ value }) => String(value))).toEqual(['open', 'toggle', 'close'])
+  expect(status).toBe(expected)
+
+  // A new term can repeat a batch, which the device ignores.
+  const obeyed = () => device.decisions().filter((line) => line.startsWith('obeys'))
+  await eventually(() => obeyed().length >= 3)
+  expect(obeyed().map((line) => line.split(': ')[1])).toEqual(['open', 'toggle', 'close'])
+})
+
+test('a standby responds with 503, and then delivers in order what the former leader could not', async () => {
   let isOnline = true
-  const device = await startDevice(() => isOnline)
-  const env = { KAFKA_BROKERS: String(broker.bootstrap), DEVICE: device.url }
+  const { device, env } = await startSite(() => isOnline)
 
   const first = await startReplica(env)
   await eventually(async () => (await first.post('open')) === 202)
