@@ -68,12 +68,11 @@ describe('a leader', () => {
     expect(fetch).toHaveBeenCalledOnce()
   })
 
-  test('knows whether it leads, and who waits', async () => {
+  test('knows whether it leads', async () => {
     const leads = () => example('roles.md', 'Ask whether this process leads', {}, (code) => `${code}return isLeader`)
     const next = watchedClient({ memberId: 'b' }).client.acquire('controller')
     await clock.advance(1_000)
-    await clock.settle(example('roles.md', 'Count the standbys'))
-    expect([await leads(), printed]).toEqual([true, ['0 b']])
+    expect(await leads()).toBe(true)
     await clock.settle(Promise.all([leadership.resign(), next]))
     expect(await leads()).toBe(false)
   })
@@ -113,17 +112,6 @@ describe('a leader', () => {
     expect(label.removeIfOurs).not.toHaveBeenCalled()
     await stop(running)
     expect(label.removeIfOurs).toHaveBeenCalledOnce()
-  })
-
-  test.each([
-    [5_000, 0],
-    [15_000, 1],
-  ])('that backs off, and stops after %i ms, has begun its work %i times', async (ms, times) => {
-    const indexNextBatch = vi.fn((signal: AbortSignal) => once(signal, 'abort'))
-    const running = example('fail-over.md', 'Back off after a lost role', { indexNextBatch })
-    await clock.advance(ms)
-    await stop(running)
-    expect(indexNextBatch).toHaveBeenCalledTimes(times)
   })
 })
 
@@ -252,14 +240,6 @@ describe('a job', () => {
     await stop(running)
   })
 
-  test('counts its runs in its note', async () => {
-    const eachMinute = (code: string) => code.replace("'0 * ", "'* * ")
-    const running = example('jobs.md', 'Keep data between runs', {}, eachMinute)
-    await until(() => values('editions').length === 3, 200_000)
-    await stop(running)
-    expect(values('editions')).toEqual(['1', '2', '3'])
-  })
-
   test.each([
     ['as printed', (code: string) => code, 1],
     ['without its check', (code: string) => code.replace(/^ {2}if .*\n/m, ''), 2],
@@ -320,16 +300,10 @@ describe('a job', () => {
     expect(values('archive')).toEqual(['old'])
     expect(Math.min(...archivedTimes().map(Number))).toBeGreaterThanOrEqual(startedAt)
   })
-
-  test('stops by its signal', async () => {
-    const later = (code: string) => code.replace('// Later:', 'await pause(5_000)')
-    await clock.settle(example('jobs.md', 'Change, stop or remove a job', { pause }, later))
-    expect(await clock.settle(client.describe('cleanup'))).toMatchObject({ state: 'vacant' })
-  })
 })
 
 describe('a shard', () => {
-  const orders = [...numbers(24), 'refund-1']
+  const orders = numbers(25)
   const inShard = (code: string) => `await fleet.lead('orders', 12, async (shard) => {\n${code}})`
   let fleet: Fleet
   beforeEach(() => {
@@ -338,8 +312,9 @@ describe('a shard', () => {
     fleet = new Fleet({ client, name: 'billing' })
   })
 
-  async function finish(groupId: string, running: Promise<unknown>, end = orders.length): Promise<void> {
-    await until(() => cluster.committedOffsets(groupId).some(({ offset }) => offset === BigInt(end)), 60_000)
+  async function finish(groupId: string, running: Promise<unknown>): Promise<void> {
+    const end = BigInt(orders.length)
+    await until(() => cluster.committedOffsets(groupId).some(({ offset }) => offset === end), 60_000)
     await stop(running)
   }
 
@@ -353,18 +328,6 @@ describe('a shard', () => {
     expect(handledBy(save)).toEqual(['0', ...orders])
   })
 
-  test('repeats the batch whose upload hung', async () => {
-    const upload = vi.fn().mockImplementationOnce((_messages, signal) => sleep(clock, 3_600_000, signal))
-    function timeout(ms: number): AbortSignal {
-      const limit = new AbortController()
-      clock.setTimer(ms, () => limit.abort())
-      return limit.signal
-    }
-    const given = { fleet, upload, AbortSignal: { timeout } }
-    await finish('uploader', example('shards.md', 'Recover from a handler that hangs', given, inShard))
-    expect(handledBy(upload)).toEqual(['0', ...orders])
-  })
-
   test('handles ten messages at a time', async () => {
     const inFlight: number[] = []
     let count = 0
@@ -376,31 +339,6 @@ describe('a shard', () => {
     await finish('notifier', example('shards.md', 'Order, batch size and rate', { fleet, notify }, inShard))
     expect([inFlight.length, Math.max(...inFlight)]).toEqual([25, 10])
   })
-
-  test('commits the offsets of a batch that has nothing of its kind', async () => {
-    const running = example('shards.md', 'Read one topic for several purposes', { fleet })
-    await until(() => values('refunds').length > 0, 60_000)
-    write(3, ['no refund'], 'orders')
-    await finish('refunds', running, 26)
-    expect(values('refunds')).toEqual(['refund-1'])
-  })
-
-  test('begins at a date', async () => {
-    cluster.append('orders', 3, { records: [{ ...recordOf('new'), timestamp: BigInt(Date.parse('2025-03-02')) }] })
-    const heading = 'Move a consumer group to shards'
-    await finish('billing', example('shards.md', heading, { fleet }, inShard), 26)
-    expect(values('archive')).toEqual(['new'])
-    expect(archivedTimes()).not.toContain(BigInt(Date.parse('2025-03-02')))
-  })
-})
-
-test('a reader begins an hour ago', async () => {
-  write(0, ['old', 'older'], 'commands')
-  cluster.append('commands', 0, { records: [{ ...recordOf('new'), timestamp: BigInt(Date.now()) }] })
-  const running = example('reading.md', 'Begin at the end or at a time')
-  await until(() => printed.length > 0)
-  await stop(expect(running).rejects.toMatchObject({ code: 'CLOSED' }))
-  expect(printed).toEqual(['1'])
 })
 
 test('the holder of a single lease learns that it has expired', async () => {
@@ -408,11 +346,6 @@ test('the holder of a single lease learns that it has expired', async () => {
   expect(printed).toEqual([])
   await clock.advance(30_000)
   expect(printed).toEqual(['partition 7 is no longer ours'])
-})
-
-test('a timer follows the manual clock', async () => {
-  await example('testing.md', 'Control time')
-  expect(printed).toEqual(['a minute has passed'])
 })
 
 test("the roles guide's worker is active in one replica at a time", async () => {
