@@ -33,7 +33,7 @@ describe('the replay script', () => {
   async function replay(letters: readonly unknown[]): Promise<unknown[]> {
     const ran: unknown[] = []
     const noting = (method: string) => (_: object, input: unknown) => void ran.push([method, input])
-    const methods = { deposit: noting('deposit'), withdraw: noting('withdraw'), deliver: noting('deliver') }
+    const methods = { withdraw: noting('withdraw'), deliver: noting('deliver') }
     const Account = defineEntity({ name: 'accounts', initial: () => ({}), methods, partitions: 1 })
     const client = newClient()
     new MemoryNetwork().attach(client)
@@ -47,15 +47,17 @@ describe('the replay script', () => {
   }
 
   test('sends each letter once, to its own method', async () => {
-    const recipe = `${recipeOf('failing-messages.md', '## Send a message to a dead-letter topic')}
-      const fail = () => assert.fail('Down')
-      const Account = defineEntity({
-        name: 'accounts', initial: () => ({}), methods: { deposit: fail, withdraw: fail }, retry: { pausesMs: [], giveUp },
-      })`
-    const steps = `await send('withdraw', 40); await send('deposit'); await world.advance(minute); return letters('dead-letters')`
-    expect(await replay((await inWorld(recipe, 'Account', steps)) as unknown[])).toEqual([
+    const [definition = ''] = recipeOf('failing-messages.md').split('\nconst client')
+    const recipe = definition.replace('methods: {', "$& withdraw: () => assert.fail('Down'),")
+    const steps = `await acme.publish({ id: 'e1' })
+      for (const input of [40, undefined]) await send('withdraw', input)
+      await world.advance(hour)
+      return letters('dead-letters')`
+    const fetch = async () => new Response(null, { status: 500 })
+    expect(await replay((await inWorld(recipe, 'Customer', steps, { fetch })) as unknown[])).toEqual([
+      ['deliver', { id: 'e1' }],
       ['withdraw', 40],
-      ['deposit', undefined],
+      ['withdraw', undefined],
     ])
   })
 
@@ -64,7 +66,7 @@ describe('the replay script', () => {
       recipeOf('feeds.md', '## When the entities fall behind'),
       'Customer',
       `for (const id of [1, 2]) await send('deliver', { id }); await world.advance(2 * hour); return letters('undelivered')`,
-      { fetch: async () => new Response(null, { status: 500 }) },
+      { post: () => Promise.reject(new Error('Down')) },
     )
     expect(await replay(letters as unknown[])).toEqual([1, 2].map((id) => ['deliver', { id }]))
   })
@@ -122,22 +124,17 @@ describe('the recipe for Retry-After', () => {
   )
 })
 
-test('a pause for an hour ends although messages wait, and resume ends it sooner', () =>
+test('a paused customer gets its events in order once it is resumed', () =>
   inWorld(
     `const posted = []
-    const post = async (event) => void posted.push(event)\n${recipeOf('failing-messages.md', '### Pause for an hour')}`,
+    const post = async (event) => void posted.push(event)\n${recipeOf('failing-messages.md', '## Pause an entity')}`,
     'Customer',
     `await acme.pause()
     for (const event of [1, 2]) await send('deliver', event)
-    await world.advance(59 * minute)
+    await world.advance(hour)
     expect(posted).toEqual([])
-    await world.advance(2 * minute)
-    expect(posted).toEqual([1, 2])
-    await acme.pause()
-    await send('deliver', 3)
-    expect(posted).toEqual([1, 2])
     await acme.resume()
-    expect(posted).toEqual([1, 2, 3])`,
+    expect(posted).toEqual([1, 2])`,
   ))
 
 test('customers that share a rate limit begin one delivery a second, also after a failure', () => {
@@ -162,8 +159,8 @@ ${recipeOf('failing-messages.md', '### Share a rate limit')}`
 })
 
 test('a removed customer leaves no event for the next one of its name', async () => {
-  const posted: string[] = []
-  const fetch = async (_: string, { body }: { body: string }) => new Response(String(posted.push(body)))
+  const posted: number[] = []
+  const post = async (event: number) => void posted.push(event)
   const code = `${recipeOf('failing-messages.md', '## Pause an entity')}
     \n${firstCodeOf('docs/reference/messages.md', '### Delete a paused entity')}
     const [customers, sender] = [await Customer.serve({ client }), await client.acquire('sender')]
@@ -171,9 +168,9 @@ test('a removed customer leaves no event for the next one of its name', async ()
     await sender.send([1, 2, 3].map((event) => Customer.message('acme').deliver(event)))
     await removeCustomer(customers, 'acme')
     await sender.send(Customer.message('acme').deliver(4))`
-  await clock.settle(run(code, newClient(), { fetch, sleep: pause }))
+  await clock.settle(run(code, newClient(), { post, sleep: pause }))
   await clock.advance(2_000)
-  expect(posted).toEqual(['4'])
+  expect(posted).toEqual([4])
 })
 
 test('a repeating timer outlasts giveUp, and the replay of its letter bills no other day', () =>

@@ -18,7 +18,6 @@ import { run } from './run-in-memory.js'
 useCluster(withDelays)
 
 test.each([
-  ['entities.md', '## Test'],
   ['testing.md', '## Test a job'],
   ['testing.md', '## Test entities'],
   ['testing.md', "## Test a leader's program"],
@@ -48,13 +47,6 @@ const trials: readonly (readonly [guide: string, heading: string, definitions: s
     const copyPage = async (page) => ({ isLast: pages.push(page) === 3 })
     await a.step()
     assert.deepEqual(pages, [0, 1, 2])`,
-  ],
-  [
-    'messages.md',
-    'Fan out and wait for the replies',
-    'Report, Shop',
-    `await a.start(['x', 'y', 'z'])
-    assert.deepEqual(world.sent('totals').map(({ value }) => String(value)), ['30'])`,
   ],
   [
     'failing-messages.md',
@@ -133,7 +125,7 @@ test.each([
 
 test("the giveUp of the guide to feeds empties a dead customer's queue", async () => {
   await run(`
-    const fetch = async () => ({ ok: false, status: 503 })
+    const post = async () => assert.fail('Down')
     \n${recipeOf('feeds.md', '## When the entities fall behind')}
     const send = (_state, n, turn) => turn.send(Customer.message('acme').deliver(n))
     const Sender = defineEntity({ name: 'senders', initial: () => ({}), methods: { send } })
