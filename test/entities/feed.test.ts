@@ -155,6 +155,16 @@ test('runs in testEntities', async () => {
   expect(await counters.get('b').add()).toBe(3)
 })
 
+test("in testEntities, gets the records of a leader of the world's client", async () => {
+  const Counter = defineEntity({ name: 'counters', initial: () => ({ n: 0 }), methods: { add: (state) => ++state.n } })
+  await using world = await testEntities([Counter])
+  void world.of(Counter).feed('orders', ({ value }) => Counter.message(String(value)).add())
+  const producer = await world.client.acquire('producer')
+  await producer.send(record('a'))
+  await world.advance(1_000)
+  expect(await world.of(Counter).get('a').add()).toBe(2)
+})
+
 describe('a function that throws', () => {
   test('makes a dead letter with the origin and the error, also of a record that is too large to copy', async () => {
     write(1, ['0', 'bad', '1'])

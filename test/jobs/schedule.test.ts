@@ -334,6 +334,17 @@ test.each([
   },
 )
 
+test('its signal stops a job between two runs, and frees the role', async () => {
+  const { client } = startProcess('a')
+  const stop = new AbortController()
+  const stopped = client.schedule('job', '0 3 * * *', async () => undefined, { signal: stop.signal })
+  await clock.advance(5_000)
+  expect(client.isLeading('job')).toBe(true)
+  stop.abort()
+  await clock.settle(stopped)
+  expect(await clock.settle(client.describe('job'))).toMatchObject({ state: 'vacant' })
+})
+
 test('a signal ends a start that waits for the notes topic', async () => {
   const { client } = startProcess('a')
   const leadership = await clock.settle(client.acquire('job'))

@@ -49,6 +49,13 @@ describe('after a send that Kafka refuses late, a loop that', () => {
   })
 })
 
+test('a send whose topic has no messages commits its offsets', async () => {
+  const a = await loop((shard, { offsets }) => shard.send({ topic: 'out', messages: [] }, { offsets }))
+  await writeOneByOne(2)
+  await until(() => offsetOf(0) === 2n)
+  expect([a.starts.length, copied()]).toEqual([1, []])
+})
+
 test('a caught send with a bad field restarts its own shard only, also where no batch follows', async () => {
   const a = await loop((shard, { offsets }) => shard.send({ topic: 'a b', messages: [] }, { offsets }).catch(ignore))
   write(0, ['0'])

@@ -7,7 +7,7 @@ import { freePort } from '../../support/free-ports.js'
 import { ownLoopback } from '../../support/own-loopback.js'
 import { Program } from '../../support/program.js'
 import { projectPath } from '../../support/project-root.js'
-import { accountModule, recipeOf, whileRunning } from '../docs/recipe-trial.js'
+import { recipeOf, whileRunning } from '../docs/recipe-trial.js'
 
 test('the wallet of the guide turns errors into statuses, and stops', async () => {
   const code = recipeOf('service.md', '## Call entities from Express')
@@ -15,7 +15,7 @@ test('the wallet of the guide turns errors into statuses, and stops', async () =
   const [host, port] = [ownLoopback(), await freePort()]
   // Beside the compiled sources, where the package is found by its name.
   const file = `build/wallet-${port}.mjs`
-  writeFileSync(projectPath(file), code.replace("import { Account } from './account.mjs'", accountModule()))
+  writeFileSync(projectPath(file), code)
   const program = new Program(file, broker.bootstrap, [], { HOST: host, PORT: String(port) })
   onTestFinished(() => program.end().then(() => rmSync(projectPath(file))))
   const deposit = async (id: string, amount: number): Promise<string> => {
