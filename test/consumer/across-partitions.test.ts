@@ -277,7 +277,7 @@ describe('the loop', () => {
     const { leadership, warnings } = await leader()
     const batches = leadership.read('in', { ...toEnd, maxMessages: 4 })
     await valuesOf(batches, ({ messages }) => leadership.send({ topic: 'out', messages }))
-    expect(warnings).toEqual([expect.stringContaining('without committing its offsets')])
+    expect(warnings).toEqual([expect.stringContaining("without their batch's offsets")])
   })
 
   test('runs on a fake leadership', async () => {

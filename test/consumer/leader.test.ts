@@ -1,6 +1,6 @@
 /** `leadership.read` and `leadership.table` on the cluster in memory, and on a fake leadership. */
-import { expect, test } from 'vitest'
-import type { GroupReadOptions, Leadership } from '../../src/index.js'
+import { describe, expect, test } from 'vitest'
+import type { GroupReadOptions, GuardedOffsets, Leadership } from '../../src/index.js'
 import { fakeLeadership } from '../../src/testing/index.js'
 import { ask, copied, createTopics, group, numbers, offsetOf, offsetsAt, write } from '../support/input-topic.js'
 import { clock, cluster, failure, until, useCluster, withOrders } from '../support/memory.js'
@@ -9,6 +9,7 @@ import { follow, leader, valuesOf } from './readers.js'
 useCluster(withOrders)
 
 const toEnd = { ...group, until: 'end', from: 'earliest' } as const
+const tooLarge = { topic: 'out', messages: [{ value: Buffer.alloc(2 * 1024 * 1024) }] }
 const copyAll = (leadership: Leadership, options: Partial<GroupReadOptions> = {}) =>
   valuesOf(leadership.read('in', { ...toEnd, ...options }), ({ messages, offsets }) =>
     leadership.send({ topic: 'out', messages }, { offsets }),
@@ -25,7 +26,91 @@ test('a leader that forgets the offsets of its batches gets one warning', async 
   const { leadership, warnings } = await leader()
   const batches = leadership.read('in', { ...toEnd, maxMessages: 2 })
   await valuesOf(batches, ({ messages }) => leadership.send({ topic: 'out', messages }))
-  expect(warnings).toEqual([expect.stringContaining('without committing its offsets')])
+  expect(warnings).toEqual([expect.stringContaining("without their batch's offsets")])
+})
+
+type Copy = (leadership: Leadership, records: readonly (typeof tooLarge)[], offsets: GuardedOffsets) => Promise<unknown>
+
+async function inOrder<T>(items: readonly T[], step: (item: T) => Promise<unknown>): Promise<void> {
+  for (const item of items) await step(item)
+}
+
+/** Copies ten messages in batches of three, with one record for each message. */
+async function copyBy(copy: Copy, acrossPartitions: boolean) {
+  createTopics(1)
+  write(0, numbers(10))
+  const { leadership, warnings } = await leader()
+  const copying = async (): Promise<void> => {
+    const options = { ...toEnd, maxMessages: 3, acrossPartitions }
+    for await (const { messages, offsets } of leadership.read('in', options)) {
+      const records = messages.map(({ key, value }) => ({ topic: 'out', messages: [{ key, value }] }))
+      await copy(leadership, records, offsets)
+    }
+  }
+  return { copying: copying(), warnings }
+}
+
+describe.each([false, true])('the offsets of one batch (across partitions: %s)', (acrossPartitions) => {
+  test.each<[string, Copy]>([
+    ['sends in order', (one, records, offsets) => inOrder(records, (record) => one.send(record, { offsets }))],
+    ['concurrent sends', (one, records, offsets) => Promise.all(records.map((each) => one.send(each, { offsets })))],
+    [
+      'transactions',
+      (one, records, offsets) => inOrder(records, (record) => one.transact((scope) => scope.send(record, { offsets }))),
+    ],
+    [
+      'a commit and a later send',
+      (one, records, offsets) => inOrder([[], records], (part) => one.send(part, { offsets })),
+    ],
+  ])('in %s end the loop, when all records of the batch are written', async (_, copy) => {
+    const { copying } = await copyBy(copy, acrossPartitions)
+    const message = expect.stringMatching(/batch of .*in.* several calls.*maxMessages: 1/)
+    expect(await failure(copying)).toMatchObject({ code: 'CONFIG', option: 'offsets', message })
+    await clock.advance(50)
+    expect([copied(), offsetOf(0)]).toEqual([numbers(3), 3n])
+  })
+
+  test.each<[string, Copy]>([
+    [
+      'several sends of one transaction',
+      (one, records, offsets) => one.transact((scope) => inOrder(records, (each) => scope.send(each, { offsets }))),
+    ],
+    [
+      'a send and a later commit',
+      (one, records, offsets) => inOrder([records, []], (part) => one.send(part, { offsets })),
+    ],
+    [
+      'a failed send and its retry',
+      (one, records, offsets) =>
+        one.send([...records, tooLarge], { offsets }).catch(() => one.send(records, { offsets })),
+    ],
+  ])('in %s are sound', async (_, copy) => {
+    const { copying, warnings } = await copyBy(copy, acrossPartitions)
+    await clock.settle(copying)
+    await clock.advance(50)
+    expect([copied(), offsetOf(0), warnings]).toEqual([numbers(10), 10n, []])
+  })
+})
+
+test('a timer may send records with the newest offsets again and again, while the loop waits', async () => {
+  createTopics(1)
+  write(0, numbers(2))
+  const { leadership } = await leader()
+  let newest: GuardedOffsets | undefined
+  const seen: string[] = []
+  follow(leadership.read('in', { ...group, from: 'earliest', maxMessages: 5 }), async ({ messages, offsets }) => {
+    seen.push(...messages.map(({ value }) => String(value)))
+    newest = offsets
+  })
+  for (const count of [2, 3, 4]) {
+    await until(() => seen.length === count)
+    for (const value of ['sum', 'sum']) {
+      await clock.settle(leadership.send({ topic: 'out', messages: [{ value }] }, { offsets: newest }))
+    }
+    write(0, [String(count)])
+  }
+  await until(() => seen.length === 5)
+  expect(seen).toEqual(numbers(5))
 })
 
 test('a successor goes on behind the last committed batch, and its table has what was sent', async () => {

@@ -6,7 +6,7 @@ import { keyPartition } from '../../../src/format/partition.js'
 import type { GuardedOffsets } from '../../../src/index.js'
 import { copy, lead } from '../../fleet/shards/leaders.js'
 import { ask, copied, createTopics, group, numbers, offsetOf, write } from '../../support/input-topic.js'
-import { clock, cluster, newClient, pause, until, useCluster, withOrders } from '../../support/memory.js'
+import { clock, cluster, failure, newClient, pause, until, useCluster, withOrders } from '../../support/memory.js'
 
 useCluster(withOrders)
 
@@ -106,7 +106,8 @@ test("state whose key belongs to the shard's own partition needs no `partition`"
 test.each([
   ['never', 1],
   ['with the records', 0],
-  ['after the records', 0],
+  ['after the records', 1],
+  ['after a send with skipIf', 0],
 ])('a shard that sends its offsets %s gets %i warnings', async (when, warnings) => {
   createTopics(1)
   write(0, numbers(40))
@@ -114,12 +115,13 @@ test.each([
     for await (const batch of shard.read('in', { ...group, from: 'earliest', maxMessages: 2 })) {
       const { partition, messages, offsets } = batch
       expect(partition).toBe(shard.number)
-      await shard.send({ topic: 'out', messages }, when === 'with the records' ? { offsets } : {})
-      if (when === 'after the records') await shard.send([], { offsets })
+      const skipIf = when.endsWith('skipIf') ? () => true : undefined
+      await shard.send({ topic: 'out', messages }, when === 'with the records' ? { offsets } : { skipIf })
+      if (when.startsWith('after')) await shard.send([], { offsets })
     }
   })
   await until(() => copied().length === 40)
-  expect(a.warnings).toEqual(Array(warnings).fill(expect.stringContaining('without committing its offsets')))
+  expect(a.warnings).toEqual(Array(warnings).fill(expect.stringContaining("without their batch's offsets")))
 })
 
 test('health names a shard that never gets through its batch, and smaller batches get through', async () => {
@@ -139,6 +141,38 @@ test('health names a shard that never gets through its batch, and smaller batche
   await until(() => offsetOf(0) === 5_000n, 60_000)
   expect(copied()).toEqual(numbers(5_000))
   expect(JSON.stringify(fleet.health())).not.toContain('has failed')
+})
+
+test.each([
+  ['at a batch', /'\/set\/0' has failed \d+ times without committing/],
+  ['before it reads', /'\/set\/0' has kept failing for \d+ ms/],
+])('health keeps naming the failures of a shard that throws %s for minutes', async (when, problem) => {
+  createTopics(1)
+  write(0, numbers(10))
+  const { fleet } = lead('a', 1, async (shard) => {
+    if (when === 'at a batch')
+      await shard
+        .read('in', { ...group, from: 'earliest' })
+        [Symbol.asyncIterator]()
+        .next()
+    throw new Error('The API is down')
+  })
+  await clock.advance(120_000)
+  expect(fleet.health().problem).toMatch(problem)
+})
+
+test("a shard that gives its batch's offsets to the send of each message ends its set, and loses nothing", async () => {
+  createTopics(1)
+  write(0, numbers(40))
+  const fleet = new Fleet({ client: newClient(), name: 'f' })
+  const leading = fleet.lead('set', 1, async (shard) => {
+    for await (const { messages, offsets } of shard.read('in', { ...group, from: 'earliest' })) {
+      for (const message of messages) await shard.send({ topic: 'out', messages: [message] }, { offsets })
+    }
+  })
+  expect(await failure(leading)).toMatchObject({ code: 'CONFIG', message: expect.stringContaining('several calls') })
+  // The first batch has one message, and the second ten.
+  expect([copied(), offsetOf(0)]).toEqual([numbers(11), 11n])
 })
 
 test('a shard that often fails, but commits in between, is healthy', async () => {
