@@ -33,7 +33,7 @@ export interface RunFailure {
   readonly signal?: string
   /** The error's message with those of its causes, cut to 512 bytes. Present only with the option `storeErrorText`. */
   readonly text?: string
-  /** Present if the run was given up unfinished: the number of its crashes, or with `maxAttempts` of its attempts. */
+  /** Present if the run was given up unfinished: the number of attempts that counted towards its limit. */
   readonly interruptions?: number
 }
 
