@@ -1,0 +1,31 @@
+/** A leader whose checkpoints overtake each other gets one warning, and other sequences of notes get none. */
+import { expect, test } from 'vitest'
+import { leader } from '../consumer/readers.js'
+import { clock, pause, useCluster } from '../support/memory.js'
+
+useCluster({ topics: ['out'] })
+
+const upTo = (last: number): number[] => Array.from({ length: last }, (_, index) => index + 1)
+
+test('a listener that awaits a lookup before each send is warned once', async () => {
+  const { leadership, warnings } = await leader()
+  const listen = async (seq: number): Promise<unknown> => {
+    await pause(100 * seq + ((seq * 7_919) % 300))
+    return await leadership.send({ topic: 'out', messages: [{ value: 'event' }] }, { note: String(seq) })
+  }
+  await clock.settle(Promise.all(upTo(100).map(listen)))
+  expect(warnings).toEqual([expect.stringContaining('go back and forth')])
+})
+
+test.each<[string, readonly (number | string)[]]>([
+  ['a cursor that rises', upTo(20)],
+  ['a cursor that stands still in between', upTo(20).flatMap((seq) => [seq, seq])],
+  ['a countdown', upTo(20).reverse()],
+  ['pages that begin anew, and grow', upTo(8).flatMap((round) => upTo(round + 1))],
+  ['two old runs that are repeated by hand', [10, 20, 10, 30, 40, 20, 50]],
+  ['tokens', ['b', 'a', 'c', 'b', 'd', 'c', 'e', 'd', 'f']],
+])('no warning is given for %s', async (_, notes) => {
+  const { leadership, warnings } = await leader()
+  for (const note of notes) await clock.settle(leadership.note(String(note)))
+  expect(warnings).toEqual([])
+})
