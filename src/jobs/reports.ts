@@ -18,13 +18,14 @@ export function nameOf(role: string, { dueAt }: RunRow): string {
 }
 
 /** The command for a run by hand. A name that begins with a dash would pass for a flag. */
-function triggerCommand(role: string, dueAt?: number): string {
-  const [name, due] = [shellWord(role), dueAt === undefined ? '' : ` --due ${iso(dueAt)}`]
-  return role.startsWith('-') ? `mandate trigger${due} -- ${name}` : `mandate trigger ${name}${due}`
+function triggerCommand(role: string, flags = ''): string {
+  const name = shellWord(role)
+  return role.startsWith('-') ? `mandate trigger${flags} -- ${name}` : `mandate trigger ${name}${flags}`
 }
 
-const rerunAdvice = (role: string, { dueAt }: RunRow): string =>
-  `Then repeat the run with \`${triggerCommand(role, dueAt)}\``
+/** The id names the failed attempt, as in the console, so the command makes one run however often it is pasted. */
+const rerunAdvice = (role: string, { dueAt, beganAt = dueAt }: RunRow): string =>
+  `Then repeat the run with \`${triggerCommand(role, ` --due ${iso(dueAt)} --id repeat-${beganAt}`)}\``
 
 export function failureReport(term: Term, { ending, error }: Attempt, end: RunRow, schedule: Schedule): string {
   const how = end.outcome === 'failed' ? 'failed' : 'was interrupted'

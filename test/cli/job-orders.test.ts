@@ -282,6 +282,7 @@ describe('describe', () => {
     const table = await described()
     expect(table).toContain(`failed: TypeError, caused by Error (ECONNREFUSED)${text}`)
     expect(table).toContain('due, attempt 2, begins at 2027-01-01T03:00:10Z')
+    expect(table.includes("An error's text is in the log")).toBe(!storeErrorText)
   })
 
   test.each<[Partial<PastRun>, string]>([

@@ -142,7 +142,7 @@ test('after three attempts, a deploy with maxAttempts of 2 begins no fourth', as
   expect((await runs()).slice(0, 2)).toMatchObject([{ outcome: 'due' }, { ...third, outcome: 'failed' }])
   expect(warnings).toEqual([
     warning(
-      /due at 2027-01-01T10:00:00.*attempt 3 .*maxAttempts is 2.*`mandate trigger job --due 2027-01-01T10:00:00.000Z`/,
+      /due at 2027-01-01T10:00:00.*attempt 3 .*maxAttempts is 2.*`mandate trigger job --due 2027-01-01T10:00:00.000Z --id repeat-\d+`/,
     ),
   ])
 })

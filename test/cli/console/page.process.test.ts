@@ -337,7 +337,10 @@ describeWithChromium('the page', () => {
     await page.until(text('#runs-rows code'))
     const outcomes =
       "[...document.querySelectorAll('#runs [data-label=Outcome]')].map((one) => [...one.childNodes].map((part) => part.textContent))"
-    const repeat = (dueAt: number) => ['To repeat it:', `mandate trigger prod.orders --due ${inUtc(dueAt)} --topic t`]
+    const repeat = (dueAt: number) => [
+      'To repeat it:',
+      `mandate trigger prod.orders --due ${inUtc(dueAt)} --id repeat-${dueAt} --topic t`,
+    ]
     expect(await page.evaluate(outcomes)).toEqual([
       ['failed', `TypeError, caused by Error (EPIPE): ${hostile}↵\\u{202e}`, ...repeat(5_000)],
       [`done, attempt 2, by hand (id ${hostile})`],
