@@ -1,8 +1,8 @@
 /**
  * Recognises a cursor whose events overtake each other, as in an async listener that awaits something before `send`.
  *
- * A note is the user's own text, which need not be a cursor, so such a leader only gets a warning. A countdown, or a page
- * number that begins anew, falls too. But it does not then leap past its highest value.
+ * A note is the user's own text, which need not be a cursor, so such a leader only gets a warning. A countdown, or a
+ * page number that begins anew, falls too. But it does not then leap past its highest value.
  */
 
 /** A job that stores its due time leaps once for each old run that is repeated by hand. */

@@ -1,6 +1,6 @@
 /** `leadership.read` and `leadership.table` on the cluster in memory, and on a fake leadership. */
 import { describe, expect, test } from 'vitest'
-import type { GroupReadOptions, GuardedOffsets, Leadership } from '../../src/index.js'
+import type { GroupReadOptions, GuardedOffsets, GuardedRecord, Leadership } from '../../src/index.js'
 import { fakeLeadership } from '../../src/testing/index.js'
 import { ask, copied, createTopics, group, numbers, offsetOf, offsetsAt, write } from '../support/input-topic.js'
 import { clock, cluster, failure, until, useCluster, withOrders } from '../support/memory.js'
@@ -29,7 +29,7 @@ test('a leader that forgets the offsets of its batches gets one warning', async 
   expect(warnings).toEqual([expect.stringContaining("without their batch's offsets")])
 })
 
-type Copy = (leadership: Leadership, records: readonly (typeof tooLarge)[], offsets: GuardedOffsets) => Promise<unknown>
+type Copy = (leadership: Leadership, records: readonly GuardedRecord[], offsets: GuardedOffsets) => Promise<unknown>
 
 async function inOrder<T>(items: readonly T[], step: (item: T) => Promise<unknown>): Promise<void> {
   for (const item of items) await step(item)
