@@ -2,7 +2,7 @@
  * Recognises a cursor whose events overtake each other, as in an async listener that awaits something before `send`.
  *
  * A note is the user's own text, which need not be a cursor, so such a leader only gets a warning. A countdown, or a
- * page number that begins anew, falls too. But it does not then leap past its highest value.
+ * page number that begins anew, falls too. So only a fall counts that is followed by a new highest note.
  */
 
 /** A job that stores its due time leaps once for each old run that is repeated by hand. */
@@ -30,5 +30,5 @@ export function isDisordered({ leaps }: NoteOrder): boolean {
 }
 
 export function disorderWarning(role: string): string {
-  return `The checkpoints of '${role}' go back and forth. If they are a cursor, the next leader skips or repeats events. Call send in the order of the events: await nothing before it in a listener, or handle the events one at a time with for await`
+  return `The checkpoints of '${role}' go back and forth. If they are a cursor that does not begin anew on purpose, the next leader skips or repeats events. Call send in the order of the events: await nothing before it in a listener, or handle the events one at a time with for await`
 }

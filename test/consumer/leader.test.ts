@@ -80,6 +80,11 @@ describe.each([false, true])('the offsets of one batch (across partitions: %s)',
       (one, records, offsets) => inOrder([records, []], (part) => one.send(part, { offsets })),
     ],
     [
+      'a send and a later transaction without a send',
+      (one, records, offsets) =>
+        one.send(records, { offsets }).then(() => one.transact((scope) => scope.sendOffsets(offsets))),
+    ],
+    [
       'a failed send and its retry',
       (one, records, offsets) =>
         one.send([...records, tooLarge], { offsets }).catch(() => one.send(records, { offsets })),
@@ -90,6 +95,23 @@ describe.each([false, true])('the offsets of one batch (across partitions: %s)',
     await clock.advance(50)
     expect([copied(), offsetOf(0), warnings]).toEqual([numbers(10), 10n, []])
   })
+})
+
+const beat = { topic: 'out', messages: [{ value: 'beat' }] }
+
+test.each<[string, (leadership: Leadership) => Promise<unknown>, number]>([
+  ['a plain send', (one) => one.send(beat), 1],
+  ['a plain transaction', (one) => one.transact((scope) => scope.send(beat)), 1],
+  ['a send with its own note', (one) => one.send(beat, { note: 'cursor' }), 0],
+  ['a transaction with skipIf', (one) => one.transact((scope) => scope.send(beat), { skipIf: () => true }), 0],
+])('%s before the offsets of each batch is warned of only if it may be for the batch', async (_, beside, count) => {
+  createTopics(1)
+  write(0, numbers(20))
+  const { leadership, warnings } = await leader()
+  await valuesOf(leadership.read('in', { ...toEnd, maxMessages: 2 }), ({ offsets }) =>
+    beside(leadership).then(() => leadership.send([], { offsets })),
+  )
+  expect(warnings).toEqual(Array(count).fill(expect.stringContaining("without their batch's offsets")))
 })
 
 test('a timer may send records with the newest offsets again and again, while the loop waits', async () => {

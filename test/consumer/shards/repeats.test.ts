@@ -6,7 +6,7 @@ import { keyPartition } from '../../../src/format/partition.js'
 import type { GuardedOffsets } from '../../../src/index.js'
 import { copy, lead } from '../../fleet/shards/leaders.js'
 import { ask, copied, createTopics, group, numbers, offsetOf, write } from '../../support/input-topic.js'
-import { clock, cluster, failure, newClient, pause, until, useCluster, withOrders } from '../../support/memory.js'
+import { clock, cluster, newClient, pause, until, useCluster, withOrders } from '../../support/memory.js'
 
 useCluster(withOrders)
 
@@ -161,18 +161,21 @@ test.each([
   expect(fleet.health().problem).toMatch(problem)
 })
 
-test("a shard that gives its batch's offsets to the send of each message ends its set, and loses nothing", async () => {
-  createTopics(1)
-  write(0, numbers(40))
-  const fleet = new Fleet({ client: newClient(), name: 'f' })
-  const leading = fleet.lead('set', 1, async (shard) => {
-    for await (const { messages, offsets } of shard.read('in', { ...group, from: 'earliest' })) {
-      for (const message of messages) await shard.send({ topic: 'out', messages: [message] }, { offsets })
+test("a shard that gives its batch's offsets to the send of each message is told so, and stops no other", async () => {
+  createTopics(2)
+  for (const partition of [0, 1]) write(partition, numbers(6, 6 * partition))
+  const a = lead('a', 2, async (shard) => {
+    for await (const { messages, offsets } of shard.read('in', { ...group, from: 'earliest', maxMessages: 3 })) {
+      for (const message of messages) {
+        await pause(100 + 900 * shard.number)
+        shard.signal.throwIfAborted()
+        await shard.send({ topic: 'out', messages: [message] }, { offsets })
+      }
     }
   })
-  expect(await failure(leading)).toMatchObject({ code: 'CONFIG', message: expect.stringContaining('several calls') })
-  // The first batch has one message, and the second ten.
-  expect([copied(), offsetOf(0)]).toEqual([numbers(11), 11n])
+  await until(() => copied().length === 12, 60_000)
+  expect(copied().toSorted()).toEqual(numbers(12).sort())
+  expect(JSON.stringify(a.warnings)).toContain('were given to several calls')
 })
 
 test('a shard that often fails, but commits in between, is healthy', async () => {
