@@ -105,7 +105,7 @@ test('the retry is listed as due while a leader waits for it, and the next night
   await advanceTo(12)
   const runs = await clock.settle(newClient().runs('billing'))
   expect(runs[0]).toStrictEqual({ dueAt, attempt: 3, outcome: 'due', retryAt: dueAt + 30_000 })
-  expect(runsBlock(runs)).toMatch(/due, attempt 3, begins at \S+:30Z\n.*failed, attempt 2: Error\n.*failed: Error$/)
+  expect(runsBlock(runs)).toMatch(/due, attempt 3, begins at \S+:30Z\n.*failed, attempt 2: Error\n.*failed: Error\n\n/)
   await clock.settle(first.client.close())
   expect(await attempts()).toEqual(failed(2))
   replica('b', failsTwice, retry)
