@@ -136,11 +136,15 @@ describeWithOwnKafka('a stale replica of the notes', { nodes: 3, transactionVers
     onTestFinished(() => proxy.close())
     const doomed = clients.newClient({ kafka: kafkaAt(proxy.bootstrap), leaseMs: 20_000 })
     const lastWrites: (() => Promise<unknown>)[] = []
+    const leaders: Leadership[] = []
     for (const [role, [committed, aborted]] of Object.entries(histories)) {
       const leadership = await doomed.acquire(role)
       await committed(leadership)
       lastWrites.push(() => aborted(leadership))
+      leaders.push(leadership)
     }
+    // No renewal may be due now, because a last write would wait behind its dropped commit.
+    await Promise.all(leaders.map((leadership) => leadership.renew()))
     proxy.rule({ api: 'EndTxn', times: Number.POSITIVE_INFINITY }, { do: 'drop' })
     void Promise.allSettled(lastWrites.map((write) => write()))
     const open = () => recordsOn(away, notes).filter(({ outcome }) => outcome === 'open')
