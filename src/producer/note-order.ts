@@ -8,9 +8,11 @@
 /** A job that stores its due time leaps once for each old run that is repeated by hand. */
 const leapsToWarn = 3
 
-/** What the notes of a term that are numbers have done. */
+/** The order of a term's notes. Notes that are not numbers do not count. */
 export interface NoteOrder {
+  /** The newest note. */
   readonly last: number
+  /** The highest note so far. */
   readonly highest: number
   /** How often a new highest note has come right after a lower one than the highest. */
   readonly leaps: number
