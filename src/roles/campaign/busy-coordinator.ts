@@ -1,11 +1,10 @@
 /** Paces a campaign's lookups while the transaction coordinator is still finishing the role's last transaction. */
 import type { CoordinationError } from '../../base/errors.js'
 import { WarningLimit } from '../../base/warning-limit.js'
-import { isBeingFinished } from '../../election/lookup.js'
 import { pause } from '../../kafka/requests/deadline.js'
 import type { TransactionLookup } from '../../kafka/requests/epoch-bump.js'
 import { concurrentTransactionsDelayMs, untilAborted } from '../../kafka/requests/retry.js'
-import { stuckError } from '../stuck-transaction.js'
+import { type Blockage, blockageAfter, stuckError } from '../stuck-transaction.js'
 import type { CampaignContext } from './campaign-context.js'
 import type { CampaignReport } from './campaign-report.js'
 import type { Outage } from './outage.js'
@@ -16,9 +15,12 @@ const wedgedPauseMs = 1_000
 interface BusyPeriod {
   readonly since: number
   readonly warning: WarningLimit
+  /** How many lookups have found the coordinator busy. */
   lookups: number
-  /** The state of the transaction, once the role counts as wedged. */
-  wedgedIn: string | undefined
+  /** What the last lookup has found. */
+  blockage: Blockage
+  /** Whether the last lookup has found the role wedged. */
+  isWedged: boolean
 }
 
 export class BusyCoordinator {
@@ -50,16 +52,18 @@ export class BusyCoordinator {
   async wait(lookup: TransactionLookup, onStuck?: (error: CoordinationError) => void): Promise<void> {
     const { services, role, health, signal } = this.#context
     const { runtime } = services
-    // A wedged transaction keeps its state, so another state shows that the coordinator works again.
-    if (this.#period === undefined || (this.#period.wedgedIn ?? lookup.state) !== lookup.state) {
-      this.#period = { since: runtime.monotonicNow(), warning: new WarningLimit(), lookups: 0, wedgedIn: undefined }
+    const now = runtime.monotonicNow()
+    const blockage = blockageAfter(this.#period?.blockage, lookup, now)
+    if (this.#period === undefined || (this.#period.isWedged && this.#period.blockage.since !== blockage.since)) {
+      this.#period = { since: now, warning: new WarningLimit(), lookups: 0, blockage, isWedged: false }
     }
     const period = this.#period
+    period.blockage = blockage
     this.#outage.trackStep(period.since)
-    const error = stuckError(services, role, isBeingFinished(lookup) ? lookup : undefined, period.since)
+    const error = stuckError(services, role, blockage)
     if (error !== undefined) onStuck?.(error)
     const isWedged = error?.code === 'WEDGED'
-    period.wedgedIn = isWedged ? lookup.state : undefined
+    period.isWedged = isWedged
     if (isWedged) {
       // The campaign goes on, because a broker's return ends most wedges. The log gets one warning for each wedge.
       if (period.warning.allows()) services.diagnostics.warn({ role, err: error }, error.message)

@@ -19,7 +19,7 @@ import { replicationTimeoutMs } from '../../options/timeouts.js'
 import type { Services } from '../../services/services.js'
 import type { CoordinationLog } from '../../topics/coordination-log.js'
 import { observeRole } from '../observe/describe.js'
-import { stuckError } from '../stuck-transaction.js'
+import { type Blockage, blockageAfter, stuckError } from '../stuck-transaction.js'
 import { vacate } from '../vacate.js'
 
 /**
@@ -56,19 +56,19 @@ export async function bumpUntilResponse(
   deadline: Deadline,
 ): Promise<ProducerIdAndEpoch | undefined> {
   const { runtime } = services
-  let busySince: number | undefined
+  let blockage: Blockage | undefined
   for (let failures = 0, busy = 0; ; ) {
-    const { bumped, lookup } = await bumpUnderLock(services, role, deadline)
+    const bumped = await bumpUnderLock(services, role, deadline)
     if (bumped.kind === 'bumped') return bumped.idAndEpoch
     if (bumped.kind === 'overtaken') return undefined
     let delayMs: number
     if (bumped.kind === 'failed') {
       if (isPast(runtime, deadline)) throw bumped.cause
-      busySince = undefined
+      blockage = undefined
       delayMs = backoffMs(runtime, failures++)
     } else {
-      busySince ??= runtime.monotonicNow()
-      const stuck = stuckError(services, role, lookup, busySince)
+      blockage = blockageAfter(blockage, bumped.lookup, runtime.monotonicNow())
+      const stuck = stuckError(services, role, blockage)
       if (stuck?.code === 'WEDGED') throw stuck
       if (isPast(runtime, deadline)) {
         throw stuck ?? new LookupFailure(`The last transaction of '${role}' is still ending; try again`, undefined)
@@ -84,19 +84,18 @@ async function bumpUnderLock(
   services: Services,
   role: Role,
   deadline: Deadline,
-): Promise<{ readonly bumped: Bumped; readonly lookup?: TransactionLookup }> {
+): Promise<Exclude<Bumped, { kind: 'busy' }> | { readonly kind: 'busy'; readonly lookup: TransactionLookup }> {
   const lock = await services.epochBumps.takeLock(role, 'challenge', deadline)
   try {
     const lookup = await lock.describeTransaction(deadline)
-    if (isBeingFinished(lookup)) return { bumped: { kind: 'busy' }, lookup }
+    if (isBeingFinished(lookup)) return { kind: 'busy', lookup }
     deadline.signal?.throwIfAborted()
     const { transactionTimeoutMs } = services.settings.policy
-    return {
-      bumped: await bumpTwice(services, lock, role, transactionTimeoutMs, deadline, () => untilVacant(services)),
-    }
+    const bumped = await bumpTwice(services, lock, role, transactionTimeoutMs, deadline, () => untilVacant(services))
+    return bumped.kind === 'busy' ? { kind: 'busy', lookup } : bumped
   } catch (error) {
     if (!(error instanceof LookupFailure)) throw error
-    return { bumped: { kind: 'failed', cause: error } }
+    return { kind: 'failed', cause: error }
   } finally {
     lock.release()
   }

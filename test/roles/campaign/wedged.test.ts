@@ -21,7 +21,7 @@ const node = { id: 1, host: 'one', port: 9092 }
 const role = parseRole('controller')
 
 /** A log of one partition that takes plain records, and a coordinator that is stuck in `state`. */
-function stuckCluster(runtime: ManualClock, state: { current: string }): ScriptedConnection {
+function stuckCluster(runtime: ManualClock, state: { current: string; startTimeMs?: bigint }): ScriptedConnection {
   const log: FetchedBatch[] = []
   const readers: (() => void)[] = []
   const append = (batch: ProducedBatch): bigint => {
@@ -91,7 +91,7 @@ function stuckCluster(runtime: ManualClock, state: { current: string }): Scripte
         transactionalId,
         state: state.current,
         timeoutMs: 30_000,
-        startTimeMs: 0n,
+        startTimeMs: state.startTimeMs ?? 0n,
         producerId: 7n,
         producerEpoch: 3,
         topics: [{ topic: 'commands', partitions: [2] }],
@@ -166,6 +166,22 @@ test('a single attempt rejects with WEDGED, naming the partitions', async () => 
   const error = await outcome
   expect(isCoordinationError(error, 'WEDGED') ? error.partitions : error).toEqual(['commands-2'])
   close()
+})
+
+test('a single attempt outwaits a coordinator that finishes one transaction after another', async () => {
+  const state = { current: 'PrepareCommit', startTimeMs: 0n }
+  const { runtime, connection, context, abort, close } = await campaignOf(state)
+  connection.always('InitProducerId', { errorCode: 0, producerId: 7n, producerEpoch: 4 })
+  const outcome = new OnePassCampaign(context, { callsRoll: false }).run().catch((error: unknown) => error)
+  for (; state.startTimeMs < 7_000n; state.startTimeMs += 1_000n) await runtime.advance(1_000)
+
+  state.current = 'CompleteCommit'
+  await runtime.advance(2_000)
+  expect(connection.of('InitProducerId')).not.toEqual([])
+  abort.abort(new Error('the test is over'))
+  close()
+  await runtime.advance(60_000)
+  expect(await outcome).not.toMatchObject({ code: 'WEDGED' })
 })
 
 test('each wedge of a term is told of, and none is the cause of what the broker finishes soon', async () => {

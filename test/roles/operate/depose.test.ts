@@ -143,10 +143,12 @@ describe('depose', () => {
     const given = world()
     await outcome(given, acquire(given, 'leader'))
     const operator = servicesOf(given, 'operator', given.connection)
+    // The leader renews its lease all the while, but a wedged transaction does not change.
+    const wedged = { state: 'PrepareAbort', producerEpoch: 9, startTimeMs: 0n }
     given.connection.always('DescribeTransactions', async ({ request }, pass) => {
       const response = await pass()
       if (!request.transactionalIds.includes(role)) return response
-      return { transactions: response.transactions.map((one) => ({ ...one, state: 'PrepareAbort' })) }
+      return { transactions: response.transactions.map((one) => ({ ...one, ...wedged })) }
     })
     const from = given.runtime.monotonicNow()
     const deposed = depose(given, operator)
@@ -158,6 +160,21 @@ describe('depose', () => {
     expect(other.now()).toMatchObject({ state: 'fulfilled' })
     await expect(outcome(given, deposed)).rejects.toMatchObject({ code: 'WEDGED' })
     expect(given.runtime.monotonicNow() - from).toBeLessThan(7_000)
+  })
+
+  test('outwaits a coordinator that finishes one transaction after another', async () => {
+    const given = world()
+    await outcome(given, acquire(given, 'leader'))
+    const from = given.runtime.monotonicNow()
+    given.connection.always('DescribeTransactions', async (_, pass) => {
+      const response = await pass()
+      const seconds = Math.floor((given.runtime.monotonicNow() - from) / 1_000)
+      if (seconds >= 7) return response
+      const busy = { state: 'PrepareCommit', startTimeMs: BigInt(seconds) }
+      return { transactions: response.transactions.map((one) => ({ ...one, ...busy })) }
+    })
+    expect(await outcome(given, depose(given))).toMatchObject({ holder: 'leader' })
+    expect(given.runtime.monotonicNow() - from).toBeGreaterThanOrEqual(7_000)
   })
 
   test('that was aborted once it had bumped the epoch still lets the next lead at once', async () => {

@@ -83,6 +83,10 @@ describe('the simulation', () => {
     expect((await runOperatorSeed(446)).violations).toEqual([])
   })
 
+  test.each([84, 458])('tells a suspended operator of no wedge while others give orders, in seed %i', async (seed) => {
+    expect((await runOperatorSeed(seed)).violations).toEqual([])
+  })
+
   test.each(['fleet', 'calls', 'retries'] as const)('replays a seed of the world %s byte for byte', async (world) => {
     const [first, again] = [await runFleetSeed(7, world), await runFleetSeed(7, world)]
     expect(again.story).toEqual(first.story)
