@@ -71,7 +71,7 @@ const removals = [
 ]
 
 /** Whether these appear depends on timing, or on the findings. The types of the library promise them. */
-const unsteady = /^json .*\.(expiresInMs|leader)$|^json doctor .*\.topic$/
+const unsteady = /^json .*\.(expiresInMs|leader|isUnconfirmed)$|^json doctor .*\.topic$/
 /** A role lacks this field until the console has read its partition. So it is optional even if a sample has it for every role. */
 const countedLate = given('console /api/roles.roles[].recentTerms', 'number | undefined')
 
