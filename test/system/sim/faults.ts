@@ -388,14 +388,10 @@ const compact: Fault = (world) => {
 
 /** The coordinator forgets the id and another one, whose block of producer ids may lie lower, makes a new one. */
 const smallerId: Fault = (world, ms) => {
-  const role = someRole(world)
-  const before = world.cluster.transactionalId(role)?.producerId
-  if (before === undefined || forgetId(world, ms) === undefined) return undefined
+  const hasId = world.cluster.transactionalId(someRole(world)) !== undefined
+  if (!hasId || forgetId(world, ms) === undefined) return undefined
   moveCoordinator(world, ms)
-  return () => {
-    const after = world.cluster.transactionalId(role)?.producerId
-    if (after !== undefined && after < before) world.counts.note('state: smaller producer id')
-  }
+  return nothing
 }
 
 /** Somebody with WRITE on the topic writes what no member would. */

@@ -303,9 +303,9 @@ export class World {
       const known = this.cluster.transactionalId(role)
       if (known === undefined) continue
       const { producerIds } = this.history
-      if (producerIds.findLast((one) => one.role === role)?.id !== known.producerId) {
-        producerIds.push({ role, id: known.producerId, at: this.clock.wallNow() })
-      }
+      const lastId = producerIds.findLast((one) => one.role === role)?.id
+      if (lastId !== known.producerId) producerIds.push({ role, id: known.producerId, at: this.clock.wallNow() })
+      if (lastId !== undefined && known.producerId < lastId) this.counts.note('state: smaller producer id')
       if (known.state === 'Empty' && known.producerEpoch >= 0) {
         this.#trackBump(role, `${known.producerId}:${known.producerEpoch}`)
       }
