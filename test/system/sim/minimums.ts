@@ -85,7 +85,7 @@ export const minimumsOfRoles: Minimums = {
   'state: compacted': 80,
   'state: high watermark went back': 20,
   'state: unreplicated records lost': 10,
-  'state: smaller producer id': 2,
+  'state: smaller producer id': 7,
   'state: offsets committed': 500,
   'write: COMMIT_UNKNOWN': 15,
   'write: FENCED': 200,
