@@ -49,7 +49,7 @@ export async function run(build: Build, draw: Draw, seeds: Seeds, print?: (line:
   })()
 
   // A run that has not finished by then, or makes no progress for `stuckMs`, counts by how far it has come.
-  const limitMs = 4 * work.idealMs + 600_000
+  const limitMs = 3 * work.idealMs + 600_000
   const stuckMs = 150_000 + 2 * stepMsOf(draw, Math.min(work.items.length, 5_000, 3 * work.pageSize))
   const results = new Results(cluster, outside)
   const shares: number[] = []

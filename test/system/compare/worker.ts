@@ -21,6 +21,8 @@ process.on('unhandledRejection', (error) => {
 
 async function obey({ build, draw, seeds, tellsStory }: Order): Promise<void> {
   ;[story, unhandled] = [[], 0]
+  // An outage makes thousands of errors, and only a story shows their stacks.
+  Error.stackTraceLimit = tellsStory ? 10 : 0
   const chosen = builds[build]
   if (chosen === undefined) throw new Error(`There is no build ${build}`)
   const measures = await run(chosen, draw, seeds, tellsStory ? (line) => story.push(line) : undefined)
