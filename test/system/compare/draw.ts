@@ -39,12 +39,12 @@ const dimensions = {
   habit: ['throws', 'throws', 'retries', 'dead-letter', 'skips', 'logs'],
   load: ['backlog', 'backlog', 'steady', 'bursts'],
   /** For how long the load would keep an ideal program busy. */
-  minutes: [1, 1, 3, 3, 8],
-  replicas: [1, 2, 2, 3, 3, 4, 5, 6, 7],
+  minutes: [1, 1, 1, 3, 3],
+  replicas: [1, 1, 2, 2, 2, 3, 3, 3, 4, 5, 6, 7],
   shutdown: ['graceful', 'graceful', 'none'],
   roundTripMs: [1, 5, 20],
   leaseMs: [...times(4, 'default'), 10_000],
-  partitions: [1, 1, 4, 4, 4, 12, 12, 60],
+  partitions: [1, 1, 1, 2, 2, 4, 4, 4, 12, 36],
   /** Also the size of a page, where the source is no topic. */
   maxMessages: [...times(4, 'default'), 1, 100],
   acrossPartitions: [false, true],

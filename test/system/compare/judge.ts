@@ -6,7 +6,7 @@ import { promiseOf } from './programs.js'
 const tolerances = {
   lost: { factor: 1.5, slack: 0 },
   doubled: { factor: 1.5, slack: 0 },
-  finishS: { factor: 1.4, slack: 4 },
+  finishS: { factor: 1.4, slack: 3 },
   /** The longest time from an item's arrival to its result. */
   delayS: { factor: 1.5, slack: 10 },
   /** Ends of the program's main call, and rejections that nothing handles. */

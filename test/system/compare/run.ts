@@ -17,7 +17,7 @@ export interface Seeds {
 }
 
 const tickMs = 1_000
-const maxRequests = 150_000
+const maxRequests = 15_000
 /** A process that has held a share for less time is only part of a move. */
 const crowdedTicks = 15
 const outputs = ['results', 'dead-letters']
@@ -48,14 +48,15 @@ export async function run(build: Build, draw: Draw, seeds: Seeds, print?: (line:
     calmSinceMs = world.nowMs
   })()
 
-  // A run that has not finished by then, or makes no progress for `stuckMs`, counts by how far it has come.
-  const limitMs = 3 * work.idealMs + 600_000
-  const stuckMs = 150_000 + 2 * stepMsOf(draw, Math.min(work.items.length, 5_000, 3 * work.pageSize))
+  // After the troubles and the last arrival, a run may go on for `patienceMs`, and for `stuckMs` without progress.
+  const patienceMs = 2 * work.idealMs + 150_000 + 12 * stepMsOf(draw, 1)
+  const stuckMs = 100_000 + 2 * stepMsOf(draw, Math.min(work.items.length, 5_000, 3 * work.pageSize))
   const results = new Results(cluster, outside)
   const shares: number[] = []
   let unhealthyS = 0
   let progress = { count: 0, atMs: 0 }
-  while (world.nowMs < limitMs && traffic.requests < maxRequests) {
+  let endMs: number | undefined
+  while (endMs === undefined) {
     append(cluster, draw, outside.arriveUntil(world.nowMs + tickMs), clock.wallNow())
     await clock.advance(tickMs)
     results.trackTick(world.nowMs)
@@ -64,15 +65,16 @@ export async function run(build: Build, draw: Draw, seeds: Seeds, print?: (line:
     const holders = [...outside.holders.values()]
     shares.push(Math.max(0, ...running.map((pod) => holders.filter((one) => one === pod).length)) / work.lanes)
     if (outside.reached.size > progress.count) progress = { count: outside.reached.size, atMs: world.nowMs }
-    if (world.nowMs < calmSinceMs + 20_000) continue
-    const quietSinceMs = Math.max(progress.atMs, calmSinceMs, work.items.at(-1)?.dueMs ?? 0)
-    if (world.nowMs > quietSinceMs + stuckMs || results.isComplete(draw)) break
+    const restMs = Math.max(calmSinceMs, work.items.at(-1)?.dueMs ?? 0)
+    const isDone = world.nowMs > calmSinceMs + 15_000 && results.isComplete(draw)
+    if (isDone || traffic.requests > maxRequests || world.nowMs > restMs + patienceMs) endMs = world.nowMs
+    else if (world.nowMs > Math.max(restMs, progress.atMs) + stuckMs) endMs = restMs + patienceMs
   }
 
   const hasShares = draw.feature === 'shards' || draw.feature === 'entities'
   const held = shares.slice(crowdedTicks).map((_, index) => Math.min(...shares.slice(index, index + crowdedTicks)))
   return {
-    ...results.measures(draw, limitMs),
+    ...results.measures(draw, endMs),
     errors: service.errors,
     unhealthyS,
     largestShare: hasShares ? Math.max(0, ...held) : 0,
@@ -140,12 +142,12 @@ class Results {
     return this.#verdict.isComplete
   }
 
-  measures(draw: Draw, limitMs: number): Pick<Measures, 'lost' | 'doubled' | 'finishS' | 'delayS'> {
+  measures(draw: Draw, endMs: number): Pick<Measures, 'lost' | 'doubled' | 'finishS' | 'delayS'> {
     const { items } = this.#outside.work
     const { doneAtMs, doubled, lost, open } = this.#count(draw)
-    // A run that has not finished would need at least its limit, and longer the less it has done.
+    // A run that has not finished is taken to go on at its mean rate.
     const doneShare = Math.max(0.01, 1 - open.length / items.length)
-    const finishMs = open.length > 0 ? limitMs / doneShare : Math.max(0, ...doneAtMs.values())
+    const finishMs = open.length > 0 ? endMs / doneShare : Math.max(0, ...doneAtMs.values())
     const delaysMs = items.map(({ id, dueMs }) => (doneAtMs.get(id) ?? dueMs) - dueMs)
     const delayMs = Math.max(...delaysMs, finishMs - (open[0]?.dueMs ?? finishMs))
     return { lost, doubled, finishS: finishMs / 1_000, delayS: delayMs / 1_000 }

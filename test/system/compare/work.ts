@@ -72,9 +72,11 @@ export function workOf(draw: Draw): Work {
   const concurrency = draw.concurrency === 'default' ? lanes : Math.min(lanes, draw.concurrency * draw.replicas)
   const atOnce = feature === 'entities' ? concurrency : feature === 'shards' ? lanes : 1
   const idealMs = 60_000 * draw.minutes
-  const steps = Math.min((atOnce * idealMs) / stepMsOf(draw, pageSize), isSingle ? 2_000 : 600)
-  const count = Math.ceil(Math.min(steps * pageSize, 12_000) * (load === 'backlog' ? 1 : 0.5))
-  const arrivals = { backlog: 1, bursts: 3, steady: Math.min(60, 600 / partitions) }[load]
+  const stepMs = stepMsOf(draw, pageSize)
+  // The quick steps of entities share their commits, so more of them are affordable.
+  const steps = Math.min((atOnce * idealMs) / stepMs, feature === 'entities' && stepMs < 100 ? 1_200 : 200)
+  const count = Math.ceil(Math.min(steps * pageSize, 8_000) * (load === 'backlog' ? 1 : 0.5))
+  const arrivals = { backlog: 1, bursts: 3, steady: Math.min(30, 180 / partitions) }[load]
   const length = Math.max(count, 3 * lanes, 6)
   const items = Array.from({ length }, (_, id) => ({
     id,

@@ -83,7 +83,8 @@ export class World {
     const warn = ({ err }: { err?: unknown }, text: string) => this.tell(`${name}: ${text}${err ? ` (${err})` : ''}`)
     const client = new this.#build.mandate.CoordinationClient({
       kafka: {
-        connectCluster: (runtime: Runtime) => new this.#build.kafkaNetwork.MemoryConnection({ cluster, network, runtime }),
+        connectCluster: (runtime: Runtime) =>
+          new this.#build.kafkaNetwork.MemoryConnection({ cluster, network, runtime }),
       },
       runtime: process,
       logger: { debug() {}, info() {}, warn, error: warn },
