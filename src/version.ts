@@ -5,7 +5,7 @@ import { coordinationError } from './base/errors.js'
  * `npm version` copies it from `package.json`. It is not read from there, because finding the file takes `import.meta`,
  * which Jest cannot compile to CommonJS.
  */
-export const packageVersion: string = '3.0.0'
+export const packageVersion: string = '3.1.0-dev.0'
 
 /** @throws `UNSUPPORTED` on a Node.js that lacks what every call needs. */
 export function checkNode(version: string = process.versions.node): void {
