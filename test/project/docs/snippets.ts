@@ -73,9 +73,6 @@ export function compileErrors(snippets: readonly Block[]): readonly string[] {
   // As if they lay in a folder of tests, whose support some of them import.
   const folder = projectPath('test/project/docs')
   const sources = new Map([[`${folder}/introduced.d.cts`, introduced]])
-  // In the manual of 2.0, later blocks import the block that names this file.
-  const definitions = snippets.find(({ code }) => code.startsWith('// definitions.mts\n'))
-  sources.set(`${folder}/definitions.mts`, definitions?.code ?? '')
   for (const [index, { page, language, code }] of snippets.entries())
     sources.set(
       `${folder}/${page.replace(/\W/g, '-')}-${language}-${index}.mts`,

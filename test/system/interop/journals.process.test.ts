@@ -142,7 +142,7 @@ test('a poll that the last release has stored from a gate of this build ends wit
   const gate = await pollMember(current, network, 'gate')
   const first = await pollMember(released, network, 'order')
   await first.place()
-  expect(await first.isHealthyAfter(45_000)).toBe(true)
+  expect(await first.isHealthyAfter(45_000)).toBe(false)
   await first.close()
   carrier.isUp = true
   const second = await pollMember(current, network, 'order', { onRetry: 'repeat' })
@@ -151,16 +151,16 @@ test('a poll that the last release has stored from a gate of this build ends wit
   await gate.close()
 })
 
-test('the last release runs a stuck poll without a report, and this build then reports it again', async () => {
+test('each build goes on reporting a stuck poll that the other has left', async () => {
   const network = new MemoryNetwork()
   const gate = await pollMember(current, network, 'gate')
   const health: unknown[] = []
   for (const build of [current, released, current]) {
     const order = await pollMember(build, network, 'order')
     if (health.length === 0) await order.place()
-    health.push(await order.isHealthyAfter(health.length === 2 ? 15_000 : 45_000))
+    health.push(await order.isHealthyAfter(health.length === 0 ? 45_000 : 15_000))
     await order.close()
   }
-  expect(health).toEqual([false, true, false])
+  expect(health).toEqual([false, false, false])
   await gate.close()
 })
