@@ -1,8 +1,7 @@
 /**
  * The orders of a job's operators, and its leader's acknowledgement. golden-vectors/notes.md has the bytes.
  *
- * The acknowledgement has its own key, because 2.0 drops unknown tags when it writes a run again. Decoders throw
- * `FORMAT`.
+ * Decoders throw `FORMAT`.
  */
 import {
   type ByteReader,

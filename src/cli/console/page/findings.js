@@ -60,7 +60,7 @@ const wordings = {
   'pause-unconfirmed': {
     title: 'Pause is ordered, but not confirmed',
     words: 'a pause is ordered, but no leader has confirmed it',
-    remedy: 'Runs may still begin. A leader confirms between two runs, unless it runs version 2.0.',
+    remedy: 'Runs may still begin. A leader confirms between two runs.',
   },
   'many-terms': {
     title: 'Leader changes often',
