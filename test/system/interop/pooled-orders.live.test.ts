@@ -1,6 +1,5 @@
 /** Orders charge through a pool of workers that they all share, and meet a kill -9 and a long outage of Kafka. */
 import { expect, test, vi } from 'vitest'
-import { eventually } from '../../support/eventually.js'
 import { tell } from '../../support/form.js'
 import { describeWithOwnKafka } from '../../support/kafka-suites.js'
 import { timeoutFactor } from '../../support/timeouts.js'
@@ -21,7 +20,9 @@ describeWithOwnKafka('orders that share a pool of workers', { nodes: 1, transact
     await shop.untilTried(early, 1)
     shop.stalls = victim
     await shop.place(late)
-    await eventually(() => expect(shop.stalled(late).length, 'first attempts that wait').toBeGreaterThanOrEqual(10))
+    // A charge that the kill prevents leaves no id, so its late retry would rightly warn.
+    await shop.untilTried(late, 1)
+    expect(shop.stalled(late).length, 'first attempts that wait').toBeGreaterThanOrEqual(10)
 
     // The kill stores nothing, and no survivor can repeat its attempts before the outage. So only ids protect them.
     await Promise.all([victim.kill(), ...cluster().nodes.map((node) => node.kill())])
