@@ -1,4 +1,26 @@
 /** The differences between releases that are intended, each with its reason. */
+import { type Draw, readsTopic, troublesOf } from './draw.js'
 import type { Intended } from './judge.js'
+import { stepMsOf } from './work.js'
 
-export const intended: readonly Intended[] = []
+const hasFittedBatches = (draw: Draw): boolean => readsTopic(draw) && draw.maxMessages === 'default'
+
+/** How often a loop can begin with small batches. Each replica of a deploy can get the work, and pass it on. */
+function startsOf(draw: Draw): number {
+  const troubles = [draw.trouble, draw.secondTrouble].filter((one) => one !== 'none' && one !== 'upstream-dies')
+  return 1 + troubles.length + troublesOf(draw, 'deploy').length * (draw.replicas - 1)
+}
+
+/** The part of a large step's time that a smaller step would not save. */
+const overheadS = (draw: Draw): number => Math.max(0, 2 * stepMsOf(draw, 1_000) - stepMsOf(draw, 2_000)) / 1_000
+
+export const intended: readonly Intended[] = [
+  {
+    release: '3.0.0',
+    reason: 'Each start of a loop begins with small batches, because a large one can fail or be cut off for ever.',
+    allowance(draw) {
+      const seconds = 6 * startsOf(draw) * overheadS(draw)
+      return hasFittedBatches(draw) && { finishS: seconds, delayS: seconds, requestsPerS: 2 * draw.partitions }
+    },
+  },
+]

@@ -14,7 +14,8 @@ const tolerances = {
   unhealthyS: { factor: 1.5, slack: 10 },
   /** Of the shards or entities, in one process. */
   largestShare: { factor: 1.5, slack: 0.1 },
-  requests: { factor: 1.5, slack: 500 },
+  /** For each second, because a run that takes longer also renews and polls for longer. */
+  requestsPerS: { factor: 1.5, slack: 3 },
   storedBytes: { factor: 1.5, slack: 2_000 },
 }
 

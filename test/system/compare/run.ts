@@ -19,7 +19,7 @@ export interface Seeds {
 const tickMs = 1_000
 const maxRequests = 15_000
 /** A process that has held a share for less time is only part of a move. */
-const crowdedTicks = 15
+const crowdedTicks = 10
 const outputs = ['results', 'dead-letters']
 
 export async function run(build: Build, draw: Draw, seeds: Seeds, print?: (line: string) => void): Promise<Measures> {
@@ -66,7 +66,7 @@ export async function run(build: Build, draw: Draw, seeds: Seeds, print?: (line:
     shares.push(Math.max(0, ...running.map((pod) => holders.filter((one) => one === pod).length)) / work.lanes)
     if (outside.reached.size > progress.count) progress = { count: outside.reached.size, atMs: world.nowMs }
     const restMs = Math.max(calmSinceMs, work.items.at(-1)?.dueMs ?? 0)
-    const isDone = world.nowMs > calmSinceMs + 15_000 && results.isComplete(draw)
+    const isDone = world.nowMs > calmSinceMs + 25_000 && results.isComplete(draw)
     if (isDone || traffic.requests > maxRequests || world.nowMs > restMs + patienceMs) endMs = world.nowMs
     else if (world.nowMs > Math.max(restMs, progress.atMs) + stuckMs) endMs = restMs + patienceMs
   }
@@ -78,7 +78,7 @@ export async function run(build: Build, draw: Draw, seeds: Seeds, print?: (line:
     errors: service.errors,
     unhealthyS,
     largestShare: hasShares ? Math.max(0, ...held) : 0,
-    requests: traffic.requests,
+    requestsPerS: (1_000 * traffic.requests) / clock.monotonicNow(),
     storedBytes: storedBytesOf(cluster, traffic.topics),
   }
 }

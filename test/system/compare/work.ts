@@ -74,7 +74,7 @@ export function workOf(draw: Draw): Work {
   const idealMs = 60_000 * draw.minutes
   const stepMs = stepMsOf(draw, pageSize)
   // The quick steps of entities share their commits, so more of them are affordable.
-  const steps = Math.min((atOnce * idealMs) / stepMs, feature === 'entities' && stepMs < 100 ? 1_200 : 200)
+  const steps = Math.min((atOnce * idealMs) / stepMs, feature === 'entities' && stepMs < 100 ? 2_400 : 200)
   const count = Math.ceil(Math.min(steps * pageSize, 8_000) * (load === 'backlog' ? 1 : 0.5))
   const arrivals = { backlog: 1, bursts: 3, steady: Math.min(30, 180 / partitions) }[load]
   const length = Math.max(count, 3 * lanes, 6)
