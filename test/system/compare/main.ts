@@ -1,5 +1,5 @@
 /** `npm run compare`: runs drawn programs on two builds, and fails if a user is worse off on the newer. */
-import { execFileSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
@@ -17,6 +17,12 @@ import type { Order } from './worker.js'
 const pairs = 3
 /** Only a run that spins takes so long, because virtual time and requests have their own limits. */
 const realLimitMs = 300_000
+
+// The errors of this thread are about its flags, so a stack would only hide their text.
+process.on('uncaughtException', (error) => {
+  console.error(error.message)
+  process.exit(2)
+})
 
 const { values: flags } = parseArgs({
   options: {
@@ -37,8 +43,10 @@ function countOf(flag: 'draws' | 'seed' | 'threads'): number {
 
 /** The working tree, unless a revision is given. */
 async function buildOf(revision: string | undefined) {
-  const words = ['-c', 'safe.directory=*', 'rev-parse', '--verify', `${revision}^{commit}`]
-  const commit = revision && execFileSync('git', words, { cwd: projectRoot, encoding: 'utf8' }).trim()
+  const words = ['-c', 'safe.directory=*', 'rev-parse', '--verify', '--quiet', `${revision}^{commit}`]
+  const commit = revision && spawnSync('git', words, { cwd: projectRoot, encoding: 'utf8' }).stdout.trim()
+  if (commit === '')
+    throw new Error(`'${revision}' is no commit of this clone; in a shallow one, run: git fetch --unshallow`)
   const folder = commit ? join(await olderPackage({ ...lastRelease, commit }), 'dist') : projectPath('build', 'src')
   const { version } = await import(pathToFileURL(join(folder, 'version.js')).href)
   return { folder, version: String(version), commit: commit?.slice(0, 8) }
