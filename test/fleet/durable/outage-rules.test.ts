@@ -41,3 +41,19 @@ test('a long idMs does not lengthen the grace', () => {
   const day = 24 * 60 * minute
   expect([9 * minute, 10 * minute].map((now) => countAt(now, [derived(-2 * day)], day))).toEqual([1, 0])
 })
+
+test('the newest ids and the unread ones are kept too, but only during the grace', () => {
+  const [old, fresh] = [derived(-20 * minute), outer(0)]
+  const loaded = { first: 0, next: 1, records: [], newest: [old, fresh], unread: { at: old.at } } as never
+  const keptAt = (monotonic: number) => keptThroughOutage(loaded, { runningSince: 0, monotonic, idMs: 10 * minute })
+  expect(keptAt(0)).toMatchObject({ unread: { at: old.at, keptUntil: 10 * minute } })
+  expect(keptAt(0).newest).toEqual([{ ...old, keptUntil: 9.5 * minute }, fresh])
+  expect(keptAt(9.5 * minute).newest).toEqual([old, fresh])
+  expect(keptAt(10 * minute)).toEqual(loaded)
+})
+
+test('the grace counts from the beginning of the lease', () => {
+  const lease = { runningSince: 60 * minute, monotonic: 61 * minute, idMs: 10 * minute }
+  const { newest } = keptThroughOutage({ first: 0, next: 0, records: [], newest: [derived(0)] }, lease)
+  expect(newest).toMatchObject([{ keptUntil: 69.5 * minute }])
+})
