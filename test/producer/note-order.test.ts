@@ -1,5 +1,6 @@
 /** A leader whose checkpoints overtake each other gets one warning, and other sequences of notes get none. */
 import { expect, test } from 'vitest'
+import { isDisordered, noNotes, orderAfter } from '../../src/producer/note-order.js'
 import { leader } from '../consumer/readers.js'
 import { clock, pause, useCluster } from '../support/memory.js'
 
@@ -28,4 +29,12 @@ test.each<[string, readonly (number | string)[]]>([
   const { leadership, warnings } = await leader()
   for (const note of notes) await clock.settle(leadership.note(String(note)))
   expect(warnings).toEqual([])
+})
+
+test.each([
+  ['2 1 3 2 4 3 5', true],
+  ['2 1 x 3 2 4 3 5', true],
+  ['2 1 3 2 4 3 4', false],
+])('three new highest notes, each right after a lower one, are a disorder: %s', (notes, isWarned) => {
+  expect(isDisordered(notes.split(' ').reduce(orderAfter, noNotes))).toBe(isWarned)
 })
