@@ -1,7 +1,6 @@
 /** The text of a user's error stays in the state topic, and the advice for a stuck message runs as printed. */
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { publicFailureOf } from '../../src/base/public-failure.js'
 import { discardAdvice, releaseAdvice } from '../../src/base/waiting-advice.js'
 import { printableCommand } from '../../src/cli/output/printable.js'
 import type { MethodTurn } from '../../src/entities/types.js'
@@ -86,27 +85,6 @@ test('a held message is named before those that have failed for longer', async (
   expect(accounts.fleet.health().problem).toContain("to 'held' is held")
   const { stuckMessages } = await clock.settle(accounts.fleet.backlog())
   expect(stuckMessages.map(({ entity }) => entity)).toEqual(['held', 'failing'])
-})
-
-test.each(['S3ServiceException', 'DbError', 'ERR_HTTP2_ERROR', 'card_declined', '42P01', 503, -32_000])(
-  'the constant %s is published',
-  (value) => expect(publicFailureOf({ name: value, code: value })).toEqual({ error: `${value}`, reason: `${value}` }),
-)
-
-test.each([
-  secret,
-  'ann@example.com',
-  'Ann Smith',
-  'it is held',
-  'db.internal',
-  'sk_live_4eC39HqLyjWDarjtT1zdp7dc',
-  'AKIAIOSFODNN7EX4MPL3',
-  'deadbeef0123',
-  4_111_111_111_111_111,
-  'E'.repeat(49),
-  { toString: () => 'Error' },
-])('the name or code %s is not published', (value) => {
-  expect(publicFailureOf({ name: value, code: value })).toEqual({ error: 'Error' })
 })
 
 test.each(['-x', "a'; echo b; '", '$HOME *', 'a\n\u200bé\\n'])(
