@@ -5,9 +5,15 @@ const config: ViteUserConfig = defineConfig({
   test: {
     include: [
       'test/{election,format}/*.test.ts',
-      'test/jobs/plan.test.ts',
+      'test/jobs/{next-step,order-rules,plan,reports}.test.ts',
+      'test/producer/{contents,debts,note-order,seconds}.test.ts',
+      'test/consumer/{packed-rows,taking}.test.ts',
+      'test/topics/true-rows.test.ts',
+      'test/kafka/requests/committed.test.ts',
+      'test/base/public-failure.test.ts',
+      'test/cli/vectors-demands.test.ts',
       'test/entities/escape-rules.test.ts',
-      'test/fleet/backup/start-rules.test.ts',
+      'test/fleet/{backup/start-rules,durable/outage-rules,messages/call-dates}.test.ts',
     ],
     exclude: ['**/*.{process,live,long}.test.ts', 'test/election/speed.test.ts'],
     setupFiles: ['test/config/property-seed.ts'],
