@@ -48,8 +48,10 @@ async function buildOf(revision: string | undefined) {
   if (commit === '')
     throw new Error(`'${revision}' is no commit of this clone; in a shallow one, run: git fetch --unshallow`)
   const folder = commit ? join(await olderPackage({ ...lastRelease, commit }), 'dist') : projectPath('build', 'src')
-  const { version } = await import(pathToFileURL(join(folder, 'version.js')).href)
-  return { folder, version: String(version), commit: commit?.slice(0, 8) }
+  const { packageVersion }: typeof import('../../../src/version.js') = await import(
+    pathToFileURL(join(folder, 'version.js')).href
+  )
+  return { folder, version: packageVersion, commit: commit?.slice(0, 8) }
 }
 
 const [firstSeed, draws, threads, filter] = [

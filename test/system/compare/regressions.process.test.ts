@@ -31,6 +31,16 @@ test.each([
   expect([code, output]).toEqual([1, expect.stringContaining(`  ${measure}: `)])
 })
 
+test('passes an intended difference', async () => {
+  const filter =
+    'feature=read,cost=none,secondCost=none,restS=90,maxMessages=default,load=backlog,habit=throws,trouble=kill'
+  const { code, output } = await compare(
+    `${releases} --seed 1 --draws 1 --story --only ${filter},progressTimeoutMs=default`,
+  )
+  const [older = 0, newer = 0] = [...output.matchAll(/"finishS":([\d.]+)/g)].map(([, seconds]) => Number(seconds))
+  expect([code, newer > 2 * older]).toEqual([0, true])
+})
+
 test('the printed command gives the same figures again', async () => {
   const first = await compare(
     `${releases} --seed 1 --draws 1 --only feature=read,cost=keys:8,maxMessages=default,load=backlog`,

@@ -61,7 +61,8 @@ export async function run(build: Build, draw: Draw, seeds: Seeds, print?: (line:
     await clock.advance(tickMs)
     results.trackTick(world.nowMs)
     const running = service.replicas.filter(({ process }) => process.isRunning)
-    if (running.some(({ reporters }) => reporters.some((one) => !one.health().isHealthy))) unhealthyS += 1
+    const bad = running.flatMap(({ reporters }) => reporters.map((one) => one.health())).filter((one) => !one.isHealthy)
+    if (bad.length > 0 && unhealthyS++ % 10 === 0) world.tell(`Health is bad: ${JSON.stringify(bad.at(-1))}`)
     const holders = [...outside.holders.values()]
     shares.push(Math.max(0, ...running.map((pod) => holders.filter((one) => one === pod).length)) / work.lanes)
     if (outside.reached.size > progress.count) progress = { count: outside.reached.size, atMs: world.nowMs }
