@@ -13,8 +13,8 @@ export class Outside {
   readonly work: Work
   /** The first item that is not done, for a program that keeps its cursor in a database. */
   databaseCursor = 0
-  /** The share of the API's calls that fail now. */
-  failureRate = 0
+  /** Aborted while the API is down. */
+  api = new AbortController()
   /** The items whose results Kafka refuses, each with the reason. */
   readonly refused = new Map<number, string>()
   /** The items that the program has tried to write, or has skipped. */
@@ -26,6 +26,7 @@ export class Outside {
   readonly #draw: Draw
   readonly #clock: ManualClock
   readonly #luckSeed: number
+  readonly #isFlaky: boolean
   /** By item. */
   readonly #attempts = new Map<number, number>()
   /** How many items have arrived. */
@@ -36,6 +37,7 @@ export class Outside {
     this.work = work
     this.#clock = clock
     this.#luckSeed = luckSeed
+    this.#isFlaky = troublesOf(draw, 'api').includes('api:flaky')
     for (const trouble of troublesOf(draw, 'refused')) {
       this.refused.set(Math.floor(work.items.length * (0.2 + 0.4 * luckOf(luckSeed, trouble))), trouble)
     }
@@ -58,20 +60,21 @@ export class Outside {
     this.lastWorker = pod
   }
 
-  /** The handler's work on one step. It ends at the first call that fails. */
+  /** The handler's work on one step. It ends at the first call that fails, and when the API goes down. */
   async call(pod: Pod, ids: readonly number[]): Promise<void> {
+    const { signal } = this.api
     const calls = []
-    let failed: number | undefined
+    let hasFailed = false
     for (const id of ids) {
       const attempt = (this.#attempts.get(id) ?? 0) + 1
       this.#attempts.set(id, attempt)
       calls.push({ id, luck: luckOf(this.#luckSeed, `${id} ${attempt}`) })
-      if (this.failureRate > 0 && luckOf(this.#luckSeed, `${id} ${attempt} fails`) < this.failureRate) failed = id
-      if (failed !== undefined) break
+      hasFailed = signal.aborted || (this.#isFlaky && luckOf(this.#luckSeed, `${id} ${attempt} fails`) < 0.01)
+      if (hasFailed) break
     }
     const ms = costMsOf(this.#draw, calls)
-    if (ms > 0) await pod.sleep(ms)
-    if (failed !== undefined) throw new ApiError(`The API has failed for item ${failed}`)
+    if (ms > 0) await pod.sleep(ms, signal.aborted ? undefined : signal)
+    if (hasFailed || signal.aborted) throw new ApiError('The API has failed')
   }
 
   /** The records that say that these items are done, or are dead letters. */

@@ -1,4 +1,4 @@
-/** The disturbances. A refused record is none of them, because it is a part of the load. */
+/** The disturbances. A refused record and a flaky API last for the whole run, so `outside.ts` has those. */
 import type { Outside } from './outside.js'
 import type { Service } from './service.js'
 import type { World } from './world.js'
@@ -45,14 +45,13 @@ export async function disturb(trouble: string, { world, service, outside }: Scen
         () => cluster.pauseBroker(1),
         () => cluster.resumeBroker(1),
       )
-    case 'api': {
-      const [seconds, rate] = detail === 'flaky' ? [120, 0.01] : [40, 1]
+    case 'api':
+      if (detail === 'flaky') return
       return during(
-        seconds,
-        () => (outside.failureRate = rate),
-        () => (outside.failureRate = 0),
+        40,
+        () => outside.api.abort(),
+        () => (outside.api = new AbortController()),
       )
-    }
     case 'upstream-dies':
       return dieInTransaction(world)
     default:

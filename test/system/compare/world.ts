@@ -96,7 +96,7 @@ export class World {
       network,
       client,
       reporters: [client],
-      sleep: (ms, signal) => sleep(process, ms, signal).catch(() => {}),
+      sleep: (ms, signal) => sleep(process, ms, signal).catch(() => new Promise((resolve) => process.enter(resolve))),
     }
     this.#pods.push(pod)
     this.tell(`${name} starts`)
