@@ -43,6 +43,39 @@ test('a shard that fenced work blocks goes to an idle member after 5 s, and stay
   expect([one.starts, two.starts]).toEqual([[0], [0]])
 })
 
+test.each([
+  [6, 60],
+  [6, 6],
+  [3, 12],
+  [4, 36],
+])('if the work of all %i members blocks their %i shards, none gets over twice its share', async (members, shards) => {
+  const hang = deferred<void>()
+  /** By shard, the member that has last begun its work. */
+  const places = new Map<number, number>()
+  const all = Array.from({ length: members }, (_, member) =>
+    lead(`m${member}`, shards, ({ number, signal }) => {
+      places.set(number, member)
+      return Promise.all([isBlocking && hang.promise, aborted(signal)])
+    }),
+  )
+  let isBlocking = false
+  await clock.advance(10_000)
+  isBlocking = true
+  // The first outage makes each shard start again, with work that blocks.
+  for (const _ of ['restart', 'block']) {
+    for (const { link } of all) link.cut()
+    await clock.advance(2 * leaseMs)
+    for (const { link } of all) link.heal()
+    for (let second = 0; second < 30; second++) {
+      await clock.advance(1_000)
+      const loads = all.map((_, member) => [...places.values()].filter((place) => place === member).length)
+      expect(Math.max(...loads)).toBeLessThanOrEqual((2 * shards) / members)
+    }
+  }
+  expect(all.flatMap(({ warnings }) => warnings)).toContainEqual(expect.stringContaining('lost term still runs'))
+  hang.resolve()
+})
+
 test('a member that is alone waits for its fenced work, and never runs the shard twice', async () => {
   const one = await stubborn()
   await outage(one)
