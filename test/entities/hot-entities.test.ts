@@ -141,6 +141,21 @@ describe('the warning', () => {
   })
 })
 
+test.each([
+  [3, 300],
+  [10, 100],
+  [1, 1_000],
+])('methods of %i ms, of which one in ten takes %i, keep all slots of `concurrency` busy', async (quickMs, slowMs) => {
+  const { post, seen } = await counters(4)
+  for (const [index, name] of numbers(40).entries()) {
+    await post({ to: [name], waitsMs: numbers(90).map((at) => ((Number(at) + index) % 10 === 0 ? slowMs : quickMs)) })
+  }
+  await clock.advance(3_000)
+  let busy = 0
+  for (let sample = 0; sample < 1_000; sample++) busy += await clock.advance(7).then(() => seen.running)
+  expect(busy / 1_000).toBeGreaterThan(3.6)
+})
+
 describe('beside more busy entities than slots, under one `receive`', () => {
   const methodMs = 500
   const crowds = [
