@@ -13,6 +13,8 @@ export interface Contents {
   messages: number
   /** How many of them have a bad field, or a value that their codec refuses. */
   malformed: number
+  /** Whether the caller has given any of them a timestamp. */
+  isDated: boolean
   /** The size of the others' keys and values, and 256 bytes for each. */
   bytes: number
   /** The messages whose prints are not computed yet. */
@@ -25,13 +27,16 @@ export interface Contents {
 const maxKeptBytes = 4 * 2 ** 20
 /** MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE and INVALID_RECORD. Other refusals may concern every record of a topic. */
 const faultsOfRecords: readonly (number | undefined)[] = [10, 18, 87]
+/** INVALID_TIMESTAMP. Unless the caller has given the timestamp, a wrong clock makes Kafka refuse every record. */
+const faultOfTimestamp = 32
 const inStateTopics = stateTopicPrefix('')
 
 export function contentsOf(sends: readonly PreparedSend[], contents?: Contents): Contents {
-  const all = contents ?? { messages: 0, malformed: 0, bytes: 0, sends: [], prints: [] }
+  const all = contents ?? { messages: 0, malformed: 0, isDated: false, bytes: 0, sends: [], prints: [] }
   for (const send of sends) {
     all.sends.push(send)
     all.messages += send.messages.length
+    all.isDated ||= send.isDated === true
     for (const { key, value } of send.messages) all.bytes += 256 + (key?.length ?? 0) + (value?.length ?? 0)
   }
   if (contents !== undefined && all.bytes > maxKeptBytes) printsOf(all)
@@ -73,9 +78,10 @@ export function printsOf({ sends, prints }: Contents): readonly number[] {
 }
 
 /** Whether the write has one message, which Kafka can never take. To send it again would not help. */
-export function isLoneBadRecord({ messages, malformed }: Contents, error: unknown): boolean {
+export function isLoneBadRecord({ messages, malformed, isDated }: Contents, error: unknown): boolean {
   const refusal = isCoordinationError(error, 'TRANSACTION_ABORTED') ? error.cause : error
-  const isRefused = isCoordinationError(refusal, 'REFUSED') && faultsOfRecords.includes(refusal.kafkaCode)
+  const code = isCoordinationError(refusal, 'REFUSED') ? refusal.kafkaCode : undefined
+  const isRefused = faultsOfRecords.includes(code) || (isDated && code === faultOfTimestamp)
   return messages === 1 && (malformed === 1 || isRefused)
 }
 

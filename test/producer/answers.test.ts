@@ -21,7 +21,7 @@ const offsetsAt = (...offsets: (number | undefined)[]): SendOptions => {
 const ignore = (): void => undefined
 const unanswered = {
   code: 'TERM_ENDED',
-  message: expect.stringMatching(/would skip it.*(lastNote|own offsets first).*skipIf/),
+  message: expect.stringMatching(/would skip it.*(skipIf.*lastNote|(A retry cannot|own offsets first).*skipIf)/),
 }
 
 let client: ReturnType<typeof newClient>
@@ -103,6 +103,11 @@ const passing: Record<string, () => Promise<unknown>> = {
   },
   'the note is read': steps(failing(orders('a'), { note: '1' }), () => leadership.lastNote()),
   'it had only a note': failing([], { note: '1' }),
+  'its one record is dated two hours ahead': () =>
+    caught(
+      { topic: 'orders', messages: [{ value: 'a', timestamp: Math.floor(clock.wallNow()) + 7_200_000 }] },
+      { note: '1' },
+    )(),
   'a transact had one large record and its note': () => transact([orders(large), { note: '1' }]).catch(ignore),
 }
 
@@ -122,6 +127,10 @@ const stopping: Record<string, () => Promise<unknown>> = {
     leadership.transact((transaction) => transaction.send(orders('a')).then(() => expect.unreachable())).catch(ignore),
   ),
   'one record among others is too large': caught(orders('a', large)),
+  'its one record is refused because the clock of this machine is wrong': () => {
+    cluster.rule({ api: 'Produce' }, { do: 'answer', errorCode: 32 })
+    return caught(orders('a'), { note: '1' })()
+  },
   'one record among others has a bad field': caught(orders('a', 7 as never)),
   'the codec refuses one value among others': caught({ ...orders('a', 'b'), codec: throwing('b') }),
   'its note is too long': caught(orders('a'), { note: 'x'.repeat(70_000) }),
