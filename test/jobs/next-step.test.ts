@@ -15,7 +15,7 @@ interface Case extends Stored {
 
 function stepOf({ due = {}, now = 30, moment, options, ...stored }: Case) {
   const rows = { ...rowsOf(stored), due: due === null ? undefined : { ...author, dueAt: at(60), ...due } }
-  const since = { leadsSince: at(-1), idleSince: at(-1), waitedFor: undefined }
+  const since = { leadsSince: at(-1), idleSince: at(-1), waitedFor: undefined, scheduledAt: at(-1) }
   return nextStep(rows, { now: at(now), author, ...since, ...moment }, { ...hourly, ...options })
 }
 

@@ -32,7 +32,7 @@ export const advice: readonly (readonly [words: string, replacement: Replacement
     'Check whether the job crashes the process or blocks the event loop, as execSync does',
     'Check whether the command exhausts the memory or overloads the machine',
   ],
-  ['the job ends the process or exhausts its memory', 'the command kills mandate or exhausts the memory'],
+  ['any job or other code of that process', 'the command, or any other program on that machine'],
   ['Raise leaseMs for a job that must block', 'Raise leaseMs if the machine stalls'],
   ["clockSetBack: 'run' (--clock-set-back run)", '--clock-set-back run'],
   ['timeZone or --time-zone', '--time-zone'],

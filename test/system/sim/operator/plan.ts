@@ -60,6 +60,8 @@ export interface OrderCall {
 export interface JobCall extends DueRun {
   readonly term: bigint
   readonly at: number
+  /** When its process has called `schedule`. */
+  readonly scheduledAt: number
   end?: 'finished' | 'stopped' | 'thrown' | 'met an error of Kafka' | 'crashed'
   endedAt?: number
   /** Whether its process shut down during the call, while Kafka could be reached. */

@@ -8,18 +8,19 @@ import { guardedTopic as topic } from '../names.js'
 import { crash, deploy, reportWrites } from './mishaps.js'
 import type { JobCall, Stage } from './plan.js'
 
-/** More than the crashes after which a run is given up. */
-const cursedAttempts = 7
+/** More than the crashes after which a run is given up, with those of the standbys that are older than the run. */
+const cursedAttempts = 9
 
 export async function serve(stage: Stage, life: MemberLife): Promise<void> {
   const { world, plan, jobCalls } = stage
   const { periodMs, interrupted, missed, onError, maxAttempts } = plan
   reportWrites(stage, life)
+  const scheduledAt = world.clock.wallNow()
   const known = new Set<Leadership>()
   const job = async (leadership: Leadership, { dueAt, attempt }: DueRun): Promise<void> => {
     if (!known.has(leadership)) life.trackTenure(leadership)
     known.add(leadership)
-    const call: JobCall = { dueAt, attempt, term: leadership.term, at: world.clock.wallNow() }
+    const call: JobCall = { dueAt, attempt, term: leadership.term, at: world.clock.wallNow(), scheduledAt }
     jobCalls.push(call)
     world.tell(`${life.process.name} begins attempt ${attempt} of ${dueAt}`)
     stage.onLeaderStep?.("the job's beginning", life)

@@ -2,7 +2,7 @@
 import { crashLimit } from '../jobs/notes-log.js'
 import { clockSpreadMs } from '../jobs/plan.js'
 import type { Entry, JobLog } from './log.js'
-import { dueTimeFrom, type Plan, type Stage } from './plan.js'
+import { dueTimeFrom, type JobCall, type Plan, type Stage } from './plan.js'
 
 const roundingMs = 2
 
@@ -80,7 +80,9 @@ function wrongAttempt({ world, plan }: Stage, { attempts }: JobLog, attempt: Ent
     const from = attempt.triggerId === undefined ? attempt.dueAt + 1 : (attempt.beganAt ?? 0) - clockSpreadMs
     if (attempt.droppedAt + clockSpreadMs < dueTimeFrom(plan, from)) wrong('lost its retry before the next due time')
   }
-  const crashes = own.filter(({ call }) => call?.end === 'crashed').length
+  // The end of a standby that is older than the run may be a deploy.
+  const isNew = (call: JobCall): boolean => call.scheduledAt > (own[0]?.beganAt ?? 0) + clockSpreadMs
+  const crashes = own.filter(({ call }, index) => call?.end === 'crashed' && (index === 0 || isNew(call))).length
   // Nobody can tell whether a leader that was deposed had crashed before.
   if (crashes > crashLimit + world.counts.of('fault: operator deposes')) wrong(`is crash ${crashes} of its run`)
 
