@@ -56,6 +56,8 @@ describeWithKafka('default batches', { nodes: 1, transactionVersion: 2 }, (clust
     const ends = []
     for (const [index, old] of replicas.children.slice().entries()) {
       await replicas.untilCommitted(300 * (index + 1))
+      // A deploy may cut off a trial, which has its own test.
+      await vi.waitUntil(() => Number(replicas.said('batch', [old]).at(-1)?.count ?? 0) < 40, { timeout })
       replicas.start()
       ends.push(await old.kill('SIGTERM'))
     }
@@ -64,6 +66,23 @@ describeWithKafka('default batches', { nodes: 1, transactionVersion: 2 }, (clust
     tell(`shard: ${ms} ms, calls by process ${calls}, exits ${JSON.stringify(ends)}`)
     expect(ends).toEqual([cleanExit, cleanExit])
     expect(replicas.said('call').length).toBeLessThanOrEqual(2_600)
+  })
+
+  test.concurrent('a write of 1 s for each of 8 tenants commits 6,000 within 70 s', { timeout }, async () => {
+    await using replicas = await twoReplicas('tenants', 6_000)
+    const ms = await replicas.finish()
+    tell(`tenants: ${ms} ms, batches ${replicas.said('committed').map(({ count }) => count)}`)
+    expect(ms).toBeLessThanOrEqual(70_000)
+  })
+
+  test.concurrent('a deploy that cuts off a trial loses and doubles no record', { timeout }, async () => {
+    await using replicas = await twoReplicas('trial', 300)
+    const isInTrial = (child: Child): boolean => replicas.said('batch', [child]).some(({ count }) => Number(count) > 85)
+    const old = await vi.waitUntil(() => replicas.children.find(isInTrial), { timeout })
+    const end = await old.kill('SIGTERM')
+    await replicas.finish()
+    tell(`trial: batches ${replicas.said('batch').map(({ count }) => count)}`)
+    expect(end).toEqual({ code: 1, signal: null })
   })
 
   test.concurrent('a bulk write of 5 s, whose first took 50 ms, commits 6,000 within 90 s', { timeout }, async () => {

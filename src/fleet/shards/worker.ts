@@ -18,6 +18,7 @@ export class Worker {
   readonly settled: Promise<void>
   readonly #term: ShardTerm
   readonly #moving = new AbortController()
+  readonly #cutOff = new AbortController()
   /** The current streak of failures, which a commit ends. The times are monotonic ms. */
   #failures: { readonly count: number; readonly since: number; retriedAt?: number } | undefined
   /** Calls of `work` that ended on an uncommitted batch since the last commit, however long each of them ran. */
@@ -25,7 +26,7 @@ export class Worker {
   /** Set while a call of `work` runs on whose handle a failed write has closed. The time is monotonic ms. */
   #lostWrite: { readonly error: Error; readonly at: number } | undefined
 
-  constructor(term: Omit<ShardTerm, 'moving' | 'progressed' | 'stopped'>, work: ShardWork) {
+  constructor(term: Omit<ShardTerm, 'moving' | 'cutOff' | 'progressed' | 'stopped'>, work: ShardWork) {
     const misused = (error: Error): void => {
       term.misused(error)
       this.#moving.abort(error)
@@ -37,7 +38,7 @@ export class Worker {
     const stopped = (error: Error): void => {
       this.#lostWrite = { error, at: term.reading.services.runtime.monotonicNow() }
     }
-    this.#term = { ...term, misused, progressed, stopped, moving: this.#moving.signal }
+    this.#term = { ...term, misused, progressed, stopped, moving: this.#moving.signal, cutOff: this.#cutOff.signal }
     this.settled = this.#run(work)
   }
 
@@ -46,7 +47,7 @@ export class Worker {
     return this.#term.growsWithTopic ? 'feed partition' : 'shard'
   }
 
-  get kind(): WorkKind {
+  get #kind(): WorkKind {
     return `the work of the ${this.#noun}`
   }
 
@@ -71,6 +72,13 @@ export class Worker {
   stop(): void {
     const message = `The ${this.#noun} '${this.#term.ownership.name}' moves away from this process; stop its work, which its next owner continues`
     this.#moving.abort(coordinationError('CLOSED', message, {}))
+  }
+
+  /** Records that a shutdown waits for `work` no longer. */
+  trackCutOff(): void {
+    const { services, fleet } = this.#term.reading
+    services.userWork.trackCutOff(this.#kind, fleet + this.#term.ownership.name)
+    this.#cutOff.abort()
   }
 
   async #run(work: ShardWork): Promise<void> {
@@ -103,7 +111,7 @@ export class Worker {
     let thrown: { readonly err: unknown } | undefined
     try {
       const { services, fleet } = this.#term.reading
-      await services.userWork.track(this.kind, fleet + opened.shard.name, work(opened.shard))
+      await services.userWork.track(this.#kind, fleet + opened.shard.name, work(opened.shard))
     } catch (err) {
       thrown = { err }
     }

@@ -25,6 +25,8 @@ export function termReader(term: Term): TermReader {
     },
     writer: {
       name: role,
+      leaseMs: term.leaseMs,
+      cutOff: term.cutOff,
       commits,
       positionsTopic() {
         positionsTopic ??= notesTopicForPositions(services, role).catch((error: unknown) => {

@@ -6,7 +6,7 @@ import { seededRandom } from '../../../src/testing/seeded-random.js'
 
 export interface SlowHandlerSettings {
   readonly brokers: readonly string[]
-  readonly handler: 'calls' | 'bulk' | 'job'
+  readonly handler: 'calls' | 'bulk' | 'job' | 'tenants' | 'trial'
   /** Of the input topic, the group, and the role or fleet. The output topic has the suffix `.out`. */
   readonly name: string
   readonly seed: number
@@ -54,7 +54,10 @@ else if (handler === 'job') await client.schedule(name, '*/5 * * * * *', takeOne
 else {
   await new Fleet({ client, name }).lead('orders', 1, async (shard) => {
     for await (const { messages, offsets } of shard.read(name, group)) {
-      for (const _ of messages) await callApi()
+      say('batch', messages.length)
+      if (handler === 'calls') for (const _ of messages) await callApi()
+      else if (handler === 'trial') await delay(200 * messages.length)
+      else await delay(1_000 * new Set(messages.map(() => Math.floor(8 * random()))).size)
       await shard.send(copyOf(messages), { offsets })
       say('committed', messages.length)
     }
