@@ -57,7 +57,7 @@ function whyOver({ outcome, attempt, stalls = 0 }: RunRow, maxAttempts: number |
     return `attempt ${attempt} was interrupted, and maxAttempts is ${maxAttempts}. The schedule continues. ${interruptionAdvice}`
   if (stalls >= defaultLimit)
     return `errors of Kafka have interrupted ${stalls} attempts. The schedule continues. Check the topics that the job uses`
-  return `its leader has crashed in ${defaultLimit} attempts. The schedule continues. Find out what ends the process, such as a lack of memory. The cause can be any job or other code of that process`
+  return `its leader has crashed in ${defaultLimit} attempts or more. The schedule continues. Find out what ends the process, such as a lack of memory. The cause can be any job or other code of that process`
 }
 
 export function repeatReport(role: string, again: RunRow): string {

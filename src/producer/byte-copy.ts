@@ -34,7 +34,7 @@ export function copyOf(value: string | Uint8Array): Uint8Array {
 /** The sends with copies of the caller's bytes. */
 export function copiesOf(sends: readonly PreparedSend[]): readonly PreparedSend[] {
   const copyOfHeader = ([name, value]: FieldHeader): FieldHeader => [name, value === null ? null : copyOf(value)]
-  return sends.map(({ topic, partitionsNamed, isUnplaced, isFromMailbox, messages }) => ({
+  return sends.map(({ topic, partitionsNamed, isDated, isUnplaced, isFromMailbox, messages }) => ({
     topic,
     messages: messages.map(({ partition, key, value, headers, timestamp }) => ({
       partition,
@@ -44,6 +44,7 @@ export function copiesOf(sends: readonly PreparedSend[]): readonly PreparedSend[
       timestamp,
     })),
     partitionsNamed,
+    isDated,
     isUnplaced,
     isFromMailbox,
   }))

@@ -13,7 +13,7 @@ export interface Contents {
   messages: number
   /** How many of them have a bad field, or a value that their codec refuses. */
   malformed: number
-  /** Whether the caller has given any of them a timestamp. */
+  /** As in `PreparedSend`. */
   isDated: boolean
   /** The size of the others' keys and values, and 256 bytes for each. */
   bytes: number
@@ -27,7 +27,7 @@ export interface Contents {
 const maxKeptBytes = 4 * 2 ** 20
 /** MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE and INVALID_RECORD. Other refusals may concern every record of a topic. */
 const faultsOfRecords: readonly (number | undefined)[] = [10, 18, 87]
-/** INVALID_TIMESTAMP. Unless the caller has given the timestamp, a wrong clock makes Kafka refuse every record. */
+/** INVALID_TIMESTAMP. If this machine's clock has given the timestamp, Kafka refuses every record. */
 const faultOfTimestamp = 32
 const inStateTopics = stateTopicPrefix('')
 

@@ -49,6 +49,7 @@ export interface LeaseTimes {
   readonly responseDeadline: number
   readonly remainingMs: number
   readonly isRenewalHalfDue: boolean
+  readonly usualBudgetMs: number
   confirm(sentAt: Instant, startedAt: number): void
 }
 

@@ -4,6 +4,7 @@
  *
  * All leaderships of a client share one timer. Its delays also show a blocked event loop.
  */
+import { Peaks } from '../base/peaks.js'
 import type { Runtime, Timer } from '../base/runtime.js'
 
 /** A difference between both clocks that is taken for a jump, in ms. */
@@ -19,6 +20,7 @@ function clockOffset(runtime: Runtime): number {
 export class ClockJumpDetector {
   readonly #runtime: Runtime
   readonly #listeners = new Set<() => void>()
+  readonly #delays = new Peaks()
   #timer: Timer | undefined
   #offset = 0
   #dueAt = 0
@@ -30,7 +32,18 @@ export class ClockJumpDetector {
 
   /** The sum of the timer's delays so far, in ms. */
   get lateMs(): number {
-    return this.#lateMs + (this.#timer === undefined ? 0 : Math.max(0, this.#runtime.monotonicNow() - this.#dueAt))
+    return this.#lateMs + this.#delayMs
+  }
+
+  /** For how long the event loop may have been blocked at once, after a monotonic time. */
+  longestBlockMsAfter(at: number): number {
+    const delayMs = Math.max(this.#delays.after(at), this.#delayMs)
+    // A block can begin before the timer is due. A slight delay is no sign of that.
+    return delayMs + Math.min(delayMs, intervalMs)
+  }
+
+  get #delayMs(): number {
+    return this.#timer === undefined ? 0 : Math.max(0, this.#runtime.monotonicNow() - this.#dueAt)
   }
 
   listen(jumped: () => void): () => void {
@@ -49,6 +62,7 @@ export class ClockJumpDetector {
 
   #arm(): void {
     this.#lateMs = this.lateMs
+    this.#delays.track(this.#runtime.monotonicNow(), this.#delayMs)
     this.#dueAt = this.#runtime.monotonicNow() + intervalMs
     this.#timer = this.#runtime.setTimer(intervalMs, () => {
       const offset = clockOffset(this.#runtime)

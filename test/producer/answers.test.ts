@@ -108,6 +108,11 @@ const passing: Record<string, () => Promise<unknown>> = {
       { topic: 'orders', messages: [{ value: 'a', timestamp: Math.floor(clock.wallNow()) + 7_200_000 }] },
       { note: '1' },
     )(),
+  'a transact had one such record and its note': () =>
+    transact([
+      { topic: 'orders', messages: [{ value: 'a', timestamp: Math.floor(clock.wallNow()) + 7_200_000 }] },
+      { note: '1' },
+    ]).catch(ignore),
   'a transact had one large record and its note': () => transact([orders(large), { note: '1' }]).catch(ignore),
 }
 
@@ -129,7 +134,10 @@ const stopping: Record<string, () => Promise<unknown>> = {
   'one record among others is too large': caught(orders('a', large)),
   'its one record is refused because the clock of this machine is wrong': () => {
     cluster.rule({ api: 'Produce' }, { do: 'answer', errorCode: 32 })
-    return caught(orders('a'), { note: '1' })()
+    return caught(
+      { topic: 'orders', messages: [{ value: 'a', timestamp: Math.floor(clock.wallNow()) }] },
+      { note: '1' },
+    )()
   },
   'one record among others has a bad field': caught(orders('a', 7 as never)),
   'the codec refuses one value among others': caught({ ...orders('a', 'b'), codec: throwing('b') }),

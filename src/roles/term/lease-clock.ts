@@ -101,6 +101,11 @@ export class LeaseClock {
     return this.deadline - renewalReserveMs(this.#policy)
   }
 
+  /** How long a caller's transaction may write at least, if it follows another. That one carries a half-due renewal. */
+  get usualBudgetMs(): number {
+    return this.#policy.leaseMs - this.#policy.renewIntervalMs / 2 - renewalReserveMs(this.#policy)
+  }
+
   /** Until when a caller's write may wait for its response. That leaves time to abort the transaction and renew. */
   get responseDeadline(): number {
     return (this.budgetDeadline + this.deadline) / 2

@@ -1,7 +1,7 @@
 /** A leader as the owner of read loops. */
 
 import { Commits } from '../../consumer/commits.js'
-import { plainOwner, type ReadOwner } from '../../consumer/owner.js'
+import { plainOwner, type ReadOwner, riskOfBlocksAfter } from '../../consumer/owner.js'
 import { notesTopicForPositions } from '../../consumer/positions.js'
 import type { Term } from './term.js'
 
@@ -25,7 +25,7 @@ export function termReader(term: Term): TermReader {
     },
     writer: {
       name: role,
-      leaseMs: term.leaseMs,
+      riskAfter: (at) => Math.max(riskOfBlocksAfter(services, term.leaseMs, at), term.producer.transactRisks.after(at)),
       cutOff: term.cutOff,
       commits,
       positionsTopic() {

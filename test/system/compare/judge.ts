@@ -39,7 +39,7 @@ export function brokenPromise(draw: Draw, { lost, doubled }: Measures): string |
 
 export function worseMeasures(draw: Draw, older: Measures, newer: Measures, intended: readonly Intended[]): Measure[] {
   // A program without a promise may be stopped, if it then loses less.
-  if (promiseOf(draw) === 'nothing' && newer.lost + newer.doubled < older.lost + older.doubled) return []
+  if (promiseOf(draw) === 'nothing' && (newer.lost - older.lost || newer.doubled - older.doubled) < 0) return []
   const allowances = intended.map(({ allowance }) => allowance(draw, older) || {})
   return (Object.keys(tolerances) as Measure[]).filter((measure) => {
     const { factor, slack } = tolerances[measure]
