@@ -19,6 +19,8 @@ export class Outside {
   readonly refused = new Map<number, string>()
   /** The items that the program has tried to write, or has skipped. */
   readonly reached = new Set<number>()
+  /** The items whose failed call the program has only logged. */
+  readonly dropped = new Set<number>()
   /** By lane, the process that has last begun to work on it. */
   readonly holders = new Map<number, Pod>()
   /** The process that has last begun any work. */
@@ -53,6 +55,11 @@ export class Outside {
   /** The ids of arrived items from `cursor` on. */
   page(cursor: number, size = this.work.pageSize): number[] {
     return Array.from({ length: Math.min(size, this.#arrived - cursor) }, (_, index) => cursor + index)
+  }
+
+  trackDropped(id: number): void {
+    this.reached.add(id)
+    this.dropped.add(id)
   }
 
   trackBegun(pod: Pod, lane: number): void {

@@ -41,7 +41,10 @@ async function step({ draw, build, outside, pod }: Context, ids: readonly number
       return void (await write(ids, 'results'))
     } catch (error) {
       const isRefused = isCoordinationError(error, 'REFUSED')
-      if (draw.habit === 'logs') return void outside.recordsOf(ids, 'dead-letters')
+      if (draw.habit === 'logs') {
+        for (const id of error instanceof ApiError ? ids : []) outside.trackDropped(id)
+        return
+      }
       if (draw.habit === 'dead-letter' && (isRefused || error instanceof ApiError)) {
         return void (await write(ids, 'dead-letters'))
       }

@@ -154,9 +154,9 @@ class Results {
     return { lost, doubled, finishS: finishMs / 1_000, delayS: delayMs / 1_000 }
   }
 
-  /** An item without a result is lost if a later one of its lane has a result. Otherwise it is open. */
+  /** An item without a result is lost if it was dropped, or a later one of its lane has a result. Otherwise it is open. */
   #count(draw: Draw) {
-    const { work, refused, reached } = this.#outside
+    const { work, refused, reached, dropped } = this.#outside
     const doneAtMs = new Map<number, number>()
     const lastOfLane = new Map<number, number>()
     let doubled = 0
@@ -172,7 +172,7 @@ class Results {
     }
     const isSkipped = (id: number) => draw.habit === 'skips' && refused.has(id) && reached.has(id)
     const missing = work.items.filter(({ id }) => !doneAtMs.has(id) && !isSkipped(id))
-    const open = missing.filter(({ id, lane }) => id > (lastOfLane.get(lane) ?? -1))
+    const open = missing.filter(({ id, lane }) => id > (lastOfLane.get(lane) ?? -1) && !dropped.has(id))
     return { doneAtMs, doubled, lost: missing.length - open.length, open }
   }
 }
