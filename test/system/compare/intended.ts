@@ -3,6 +3,8 @@ import { type Draw, readsTopic, troublesOf } from './draw.js'
 import type { Intended } from './judge.js'
 import { stepMsOf } from './work.js'
 
+const any = Number.POSITIVE_INFINITY
+const has = (draw: Draw, trouble: Draw['trouble']): boolean => [draw.trouble, draw.secondTrouble].includes(trouble)
 const hasFittedBatches = (draw: Draw): boolean => readsTopic(draw) && draw.maxMessages === 'default'
 
 /** How often a loop can begin with small batches. Each replica of a deploy can get the work, and pass it on. */
@@ -11,28 +13,35 @@ function startsOf(draw: Draw): number {
   return 1 + troubles.length + troublesOf(draw, 'deploy').length * (draw.replicas - 1)
 }
 
-/** The part of a large step's time that a smaller step would not save. */
-const overheadS = (draw: Draw): number => Math.max(0, 2 * stepMsOf(draw, 1_000) - stepMsOf(draw, 2_000)) / 1_000
-const has = (draw: Draw, ...troubles: string[]): boolean =>
-  troubles.includes(draw.trouble) || troubles.includes(draw.secondTrouble)
-const any = Number.POSITIVE_INFINITY
+/** The delay by so many small batches at each start. Each pays the part of a step that does not grow with its size. */
+function smallBatches(draw: Draw, count: number) {
+  const overheadMs = Math.max(stepMsOf(draw, 1), 2 * stepMsOf(draw, 1_000) - stepMsOf(draw, 2_000))
+  const seconds = (count * startsOf(draw) * overheadMs) / 1_000
+  return { finishS: seconds, delayS: seconds }
+}
 
 export const intended: readonly Intended[] = [
   {
     release: '3.0.0',
     reason: 'Each start of a loop begins with small batches, because a large one can fail or be cut off for ever.',
-    allowance(draw) {
-      const seconds = 6 * startsOf(draw) * overheadS(draw)
-      return hasFittedBatches(draw) && { finishS: seconds, delayS: seconds, requestsPerS: 2 * draw.partitions }
-    },
+    allowance: (draw) => hasFittedBatches(draw) && { ...smallBatches(draw, 6), requestsPerS: 2 * draw.partitions },
   },
   {
     release: '3.0.0',
     reason:
-      'A program that throws at an error fails sooner in a small batch, and so more often. It also commits what precedes the error.',
+      'A function that rests without its signal is unhealthy after a lost lease, while its shard moves on. Small batches also make it rest more often.',
+    allowance: (draw) =>
+      draw.signal === 'ignored' &&
+      (draw.feature === 'shards' || hasFittedBatches(draw)) &&
+      ['freeze', 'outage', 'silence'].some((kind) => troublesOf(draw, kind).length > 0) && { unhealthyS: draw.restS },
+  },
+  {
+    release: '3.0.0',
+    reason:
+      'A program that does not handle an error fails sooner in a small batch, and so more often. It also commits what precedes the error, and skips nothing in silence.',
     allowance: (draw) =>
       hasFittedBatches(draw) &&
-      (draw.habit === 'throws' || draw.habit === 'retries') &&
+      ['throws', 'retries', 'logs'].includes(draw.habit) &&
       (troublesOf(draw, 'refused').length > 0 || has(draw, 'api:flaky')) && {
         errors: any,
         unhealthyS: any,
@@ -50,8 +59,13 @@ export const intended: readonly Intended[] = [
   },
   {
     release: '3.1.0',
-    reason:
-      'A trial of a longer batch fails more often behind a flaky API. Without trials, handlers stay up to 400 times slower.',
-    allowance: (draw) => hasFittedBatches(draw) && has(draw, 'api:flaky') && { unhealthyS: 30 },
+    reason: 'Trials fail more often behind a flaky API. Without trials, handlers stay up to 400 times slower.',
+    allowance: (draw) => hasFittedBatches(draw) && has(draw, 'api:flaky') && { unhealthyS: any },
+  },
+  {
+    release: '3.1.0',
+    reason: 'A handler whose times vary widely needs more trials until it has full batches.',
+    allowance: (draw) =>
+      hasFittedBatches(draw) && `${draw.cost} ${draw.secondCost}`.includes('parallel') && smallBatches(draw, 8),
   },
 ]

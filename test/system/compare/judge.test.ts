@@ -29,6 +29,10 @@ test.each(Object.keys(usual) as (keyof Measures)[])(
   },
 )
 
+test('a run that finishes sooner may make its requests sooner', () => {
+  expect(worseMeasures(sound, usual, { ...usual, requestsPerS: 30, finishS: 30 }, [])).toEqual([])
+})
+
 test('only a program without a promise may stop, and only if it then loses less', () => {
   const [losing, stopped] = [
     { ...usual, lost: 3 },

@@ -44,7 +44,9 @@ export function worseMeasures(draw: Draw, older: Measures, newer: Measures, inte
   return (Object.keys(tolerances) as Measure[]).filter((measure) => {
     const { factor, slack } = tolerances[measure]
     const allowed = allowances.reduce((all: number, one) => all + (one[measure] ?? 0), 0)
-    return newer[measure] > factor * older[measure] + slack + allowed
+    // A run that finishes sooner makes its requests in less time.
+    const haste = measure === 'requestsPerS' ? Math.max(1, older.finishS / newer.finishS) : 1
+    return newer[measure] > haste * factor * older[measure] + slack + allowed
   })
 }
 
