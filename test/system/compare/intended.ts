@@ -59,8 +59,11 @@ export const intended: readonly Intended[] = [
   },
   {
     release: '3.1.0',
-    reason: 'Trials fail more often behind a flaky API. Without trials, handlers stay up to 400 times slower.',
-    allowance: (draw) => hasFittedBatches(draw) && has(draw, 'api:flaky') && { unhealthyS: any },
+    reason:
+      'Behind a flaky API, trials and the steeper growth make more batches fail, which is logged. Without them, handlers stay up to 400 times slower.',
+    allowance: (draw, older) =>
+      hasFittedBatches(draw) &&
+      has(draw, 'api:flaky') && { unhealthyS: any, finishS: older.finishS / 2, delayS: older.delayS / 2 },
   },
   {
     release: '3.1.0',
