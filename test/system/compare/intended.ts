@@ -67,6 +67,21 @@ export const intended: readonly Intended[] = [
   },
   {
     release: '3.1.0',
+    reason:
+      'A program that never gets past a refused record meets it sooner in longer batches. It then fails loudly, as on every release.',
+    allowance: (draw) =>
+      hasFittedBatches(draw) &&
+      ['throws', 'retries', 'logs'].includes(draw.habit) &&
+      troublesOf(draw, 'refused').length > 0 && { finishS: any, delayS: any, errors: any, unhealthyS: any },
+  },
+  {
+    release: '3.1.0',
+    reason: 'A program that only logs the error of its API drops that batch, so it drops more in longer batches.',
+    allowance: (draw) =>
+      hasFittedBatches(draw) && draw.habit === 'logs' && troublesOf(draw, 'api').length > 0 && { lost: any },
+  },
+  {
+    release: '3.1.0',
     reason: 'A handler whose times vary widely needs more trials until it has full batches.',
     allowance: (draw) =>
       hasFittedBatches(draw) && `${draw.cost} ${draw.secondCost}`.includes('parallel') && smallBatches(draw, 8),
