@@ -11,7 +11,7 @@ interface Scene {
 
 /** Resolves when the trouble is over. */
 export async function disturb(trouble: string, { world, service, outside }: Scene): Promise<void> {
-  const [kind, detail] = trouble.split(':')
+  const [kind = '', detail] = trouble.split(':')
   const worker = service.replicas.find((pod) => pod === outside.lastWorker) ?? service.replicas[0]
   const during = async (seconds: number, begin: () => unknown, end: () => unknown) => {
     begin()
