@@ -13,8 +13,8 @@ import { intended } from './intended.js'
 import { brokenPromise, isBetween, type Measure, type Measures, worseMeasures } from './judge.js'
 import type { Order } from './worker.js'
 
-/** One pair of runs raises a false alarm in a few draws of a hundred. A measure must be worse in each of these. */
-const pairs = 3
+/** A measure must be worse in each of these pairs of runs. With three, one draw in 500 was worse by chance. */
+const pairs = 5
 /** Only a run that spins takes so long, because virtual time and requests have their own limits. */
 const realLimitMs = 300_000
 
