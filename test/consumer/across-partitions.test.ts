@@ -30,7 +30,7 @@ const copier =
 /** A loop that has opened its partitions, and has handled one message. It gives a batch only when the test asks. */
 async function openLoop(options: Partial<CombinedReadOptions> = {}, topics: string | string[] = 'in') {
   const { leadership } = await leader()
-  const loop = leadership.read(topics, { ...across, ...options })
+  const loop = leadership.read(topics, { ...across, maxMessages: 5_000, ...options })
   const first = loop.next()
   await clock.advance(1_000)
   write(0, ['first'])
@@ -123,7 +123,7 @@ describe('a batch', () => {
     { bound: 'maxMessages', maxMessages: 7, each: 4, bytes: 1, sizes: [7, 7, 2] },
     { bound: '5000 messages', maxMessages: 6_000, each: 1_300, bytes: 1, sizes: [5_000, 200] },
     // Key and value have 200,000 bytes together, so the sixth message passes 1 MiB.
-    { bound: '1 MiB', maxMessages: undefined, each: 2, bytes: 100_000, sizes: [6, 2] },
+    { bound: '1 MiB', maxMessages: 5_000, each: 2, bytes: 100_000, sizes: [6, 2] },
   ])('keeps to $bound as a whole', async ({ maxMessages, each, bytes, sizes }) => {
     createTopics(4)
     const { next } = await openLoop({ maxMessages })

@@ -53,10 +53,13 @@ const ofTopics: readonly Refusal[] = [
   (record) => ({ ...record, topic: 'misspelt' }),
   (record) => ({ ...record, topic: 'revoked' }),
   (record) => ({ ...record, messages: [{ value: 'x', partition: 7 }] }),
-  (record) => ({ ...record, messages: [{ value: 'x', timestamp: '9999999999999' }] }),
 ]
-/** A program that goes on after the last of these skips a lone bad record, which is its right. */
-const refusals: readonly Refusal[] = [...ofTopics, (record) => ({ ...record, messages: [{ value: 7 as never }] })]
+/** A program that goes on after the last two of these skips a lone bad record, which is its right. */
+const refusals: readonly Refusal[] = [
+  ...ofTopics,
+  (record) => ({ ...record, messages: [{ value: 'x', timestamp: '9999999999999' }] }),
+  (record) => ({ ...record, messages: [{ value: 7 as never }] }),
+]
 
 function checkpointAt(event: number, isNote: boolean): SendOptions {
   const partitions = [{ partition: 0, offset: `${event}` }]
