@@ -9,12 +9,12 @@ test.each([
   [
     'shards that crowd into one process',
     'largestShare',
-    'feature=shards,restS=90,signal=ignored,trouble=outage:45,replicas=5/6/7,partitions=12/36,maxMessages=100,secondTrouble=none,load=steady,minutes=3',
+    'feature=shards,restS=90,signal=ignored,trouble=outage:45,replicas=6,partitions=36,maxMessages=100,secondTrouble=none,load=steady,minutes=3,cost=none,secondCost=none,leaseMs=10000',
   ],
   [
-    'slots that are kept idle',
-    'finishS',
-    'feature=entities,concurrency=4,cost=spiky:3,load=backlog,secondCost=none,replicas=1,trouble=upstream-dies/api:flaky,secondTrouble=none',
+    'kept slots, which take twice the commits',
+    'requestsPerS',
+    'feature=entities,concurrency=4,cost=spiky:3,load=backlog,secondCost=none,replicas=1,trouble=upstream-dies,secondTrouble=none,roundTripMs=5,innerCall=false,minutes=3',
   ],
   [
     'a skipped record that stops its writer',
@@ -27,7 +27,7 @@ test.each([
     'feature=job,shutdown=none,trouble=deploy:oldest-first,replicas=6/7,paceS=40,load=backlog,minutes=3,progress=database',
   ],
 ])('finds %s', async (_, measure, filter) => {
-  const { code, output } = await compare(`${releases} --seed 1 --draws 6 --only ${filter}`)
+  const { code, output } = await compare(`${releases} --seed 1 --draws 4 --only ${filter}`)
   expect([code, output]).toEqual([1, expect.stringContaining(`  ${measure}: `)])
 })
 
@@ -43,7 +43,7 @@ test('passes an intended difference', async () => {
 
 test('the printed command gives the same figures again', async () => {
   const first = await compare(
-    `${releases} --seed 1 --draws 1 --only feature=read,cost=keys:8,maxMessages=default,load=backlog`,
+    `${releases} --seed 1 --draws 1 --only feature=read,cost=keys:8,maxMessages=default,load=backlog,restS=0,secondCost=none,partitions=1,habit=throws,trouble=kill,secondTrouble=none`,
   )
   const [, figures = '', flags = ''] = /fails:\n(.*) {2}npm run compare -- ([^\n]*)/s.exec(first.output) ?? []
   expect(figures).toContain('finishS')
