@@ -3,18 +3,16 @@
 /** The tests in memory of these folders wait for the gate, unless a promise below names them. Fleets are optional. */
 export const fleetFolders: readonly string[] = ['entities', 'fleet']
 
-/** README promises nothing about the subjects of these folders, so all their tests wait for the gate. */
-export const unpromisedFolders: readonly string[] = [
-  'cli/console',
-  'leases',
-  'schema-registry',
-  'system/age',
-  'system/chaos',
-  'system/passing-faults',
+/** README promises nothing about the subjects of these tests, so they wait for the gate. */
+export const unpromised: readonly string[] = [
+  'test/{cli/console,leases,project/docs,schema-registry}/**/*.test.ts',
+  'test/system/{age,chaos,passing-faults,stale-replicas}/**/*.test.ts',
+  'test/consumer/{buffer-memory,default-batches}.test.ts',
+  'test/kafka/wire/work-sockets.test.ts',
 ]
 
 /**
- * Each key quotes README. `npm test` runs these files, and every test in memory outside of the folders above. So only
+ * Each key quotes README. `npm test` runs these files, and every test in memory that is not named above. So only
  * slow files and tests of fleets need a place here.
  */
 export const testsByPromise: Readonly<Record<string, readonly string[]>> = {

@@ -8,7 +8,7 @@ import { setLocaleForJava } from '../support/java-locale.js'
 import { timeoutFactor } from '../support/timeouts.js'
 import { alone, computing, gate, onNewestKafka, onOldestKafka } from './lists.js'
 import { LongestFirst } from './longest-first.js'
-import { fleetFolders, testsByPromise, unpromisedFolders } from './promises.js'
+import { fleetFolders, testsByPromise, unpromised } from './promises.js'
 
 setLocaleForJava()
 
@@ -44,13 +44,13 @@ const projects: readonly TestProjectInlineConfiguration['test'][] = [
     name: 'quick',
     ...inProcess,
     include: [`test/!(${fleetFolders.join('|')})/**/*.test.ts`, 'examples/**/*.test.{mjs,ts}', ...promised],
-    exclude: [...notInMemory, ...unpromisedFolders.map((folder) => `test/${folder}/**`)],
+    exclude: [...notInMemory, ...unpromised],
   },
   { name: 'promises', ...waiting, include: promisedSlow },
   {
     name: 'gate-memory',
     ...inProcess,
-    include: [...fleetFolders, ...unpromisedFolders].map((folder) => `test/${folder}/**/*.test.ts`),
+    include: [...fleetFolders.map((folder) => `test/${folder}/**/*.test.ts`), ...unpromised],
     exclude: [...notInMemory, ...promised],
   },
   { name: 'gate-waiting', ...waiting, include: [...gate], exclude: [...computing] },
