@@ -1,11 +1,11 @@
-/** The messages of one write, as `debts.ts` compares them. Checksums are computed only when they are asked for. */
+/** The messages of one write, as `answers.ts` compares them. Checksums are computed only when they are asked for. */
 import { isCoordinationError } from '../base/errors.js'
 import { isObject } from '../base/option-checks.js'
 import { entityBytesOf } from '../format/fleet/message.js'
 import { stateTopicPrefix } from '../format/fleet/state.js'
 import { crc32c } from '../kafka/wire/bytes/crc32c.js'
 import type { Sendable } from './codec.js'
-import { maxPrints } from './debts.js'
+import { maxChecksums } from './answers.js'
 import type { GuardedRecord, PreparedSend } from './records.js'
 
 export interface Contents {
@@ -17,13 +17,13 @@ export interface Contents {
   isDated: boolean
   /** The size of the others' keys and values, and 256 bytes for each. */
   bytes: number
-  /** The messages whose prints are not computed yet. */
+  /** The messages whose checksums are not computed yet. */
   readonly sends: PreparedSend[]
-  /** The prints of the rest. */
-  readonly prints: number[]
+  /** The checksums of the rest. */
+  readonly checksums: number[]
 }
 
-/** A larger `transact` computes the prints as it goes, so that it need not keep its records until it ends. */
+/** A larger `transact` computes the checksums as it goes, so that it need not keep its records until it ends. */
 const maxKeptBytes = 4 * 2 ** 20
 /** MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE and INVALID_RECORD. Other refusals may concern every record of a topic. */
 const faultsOfRecords: readonly (number | undefined)[] = [10, 18, 87]
@@ -32,14 +32,14 @@ const faultOfTimestamp = 32
 const inStateTopics = stateTopicPrefix('')
 
 export function contentsOf(sends: readonly PreparedSend[], contents?: Contents): Contents {
-  const all = contents ?? { messages: 0, malformed: 0, isDated: false, bytes: 0, sends: [], prints: [] }
+  const all = contents ?? { messages: 0, malformed: 0, isDated: false, bytes: 0, sends: [], checksums: [] }
   for (const send of sends) {
     all.sends.push(send)
     all.messages += send.messages.length
     all.isDated ||= send.isDated === true
     for (const { key, value } of send.messages) all.bytes += 256 + (key?.length ?? 0) + (value?.length ?? 0)
   }
-  if (contents !== undefined && all.bytes > maxKeptBytes) printsOf(all)
+  if (contents !== undefined && all.bytes > maxKeptBytes) checksumsOf(all)
   return all
 }
 
@@ -63,18 +63,18 @@ export function salvagedContents(
   return all
 }
 
-/** The list ends one past `maxPrints`. */
-export function printsOf({ sends, prints }: Contents): readonly number[] {
+/** The list ends one past `maxChecksums`. */
+export function checksumsOf({ sends, checksums }: Contents): readonly number[] {
   for (const { topic, messages } of sends.splice(0)) {
     const ofTopic = checksumOf(topic)
     const isToEntity = topic.includes(inStateTopics)
-    for (const { key, value } of messages.slice(0, maxPrints + 1 - prints.length)) {
+    for (const { key, value } of messages.slice(0, maxChecksums + 1 - checksums.length)) {
       // The key of a message to an entity has a new id in each call.
       const ofKey = checksumOf(isToEntity && key instanceof Uint8Array ? entityBytesOf(key) : key)
-      prints.push(mixed(mixed(ofTopic, ofKey), checksumOf(value)))
+      checksums.push(mixed(mixed(ofTopic, ofKey), checksumOf(value)))
     }
   }
-  return prints
+  return checksums
 }
 
 /** Whether the write has one message, which Kafka can never take. To send it again would not help. */

@@ -1,4 +1,4 @@
-/** A failed write stays owed after its rejection, until the program answers it. */
+/** A failed write holds checkpoints back after its rejection, until the program answers it. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import { defineEntity } from '../../src/entities/index.js'
 import type { GuardedRecord, Leadership, SendOptions } from '../../src/index.js'
@@ -183,7 +183,7 @@ describe('a later checkpoint', () => {
   })
 })
 
-test('a write that the backlog refuses is owed, and its retry answers it', async () => {
+test('a write that the backlog refuses needs an answer, and its retry is one', async () => {
   const small = await clock.settle(newClient({ maxBacklogBytes: 1, logger: silentLogger }).acquire('small'))
   const burst = (text: string) => Promise.allSettled([small.send(orders('first')), small.send(orders(text))])
   await clock.settle(
@@ -197,7 +197,7 @@ test('a write that the backlog refuses is owed, and its retry answers it', async
   expect(await failure(small.note('2'))).toMatchObject(unanswered)
 })
 
-test("a job's next run owes nothing of earlier runs, but the code beside it still does", async () => {
+test("a job's next run answers the writes of earlier runs, but not those of the code beside it", async () => {
   const run = (job: () => Promise<unknown>) => client.runOncePer(leadership, 1_000, () => job().then(ignore))
   const later = () => pause(2_000)
   await clock.settle(

@@ -6,7 +6,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import * as rule from '../../src/producer/checkpoint-rule.js'
 import { newWrite, type Write } from '../../src/producer/checkpoints.js'
-import { theNote } from '../../src/producer/debts.js'
+import { theNote } from '../../src/producer/answers.js'
 
 interface Told {
   readonly write: Write
@@ -14,7 +14,7 @@ interface Told {
   readonly names: string[]
   /** The write whose message it sends again. Otherwise it has a message of its own. */
   readonly repeats: Told | undefined
-  /** Whether its message is a lone bad record, which is not owed. */
+  /** Whether its message is a lone bad record, which needs no answer. */
   readonly isBad: boolean
   outcome?: 'committed' | 'failed' | 'skipped' | 'refused'
   reportedAt?: number
@@ -29,28 +29,28 @@ const step = fc.record({
 })
 type Step = typeof step extends fc.Arbitrary<infer One> ? One : never
 
-const printOf = ({ repeats, calledAt }: Told): number => (repeats === undefined ? calledAt : printOf(repeats))
-const isOwed = ({ outcome, isBad }: Told): boolean => outcome === 'failed' && !isBad
+const checksumOf = ({ repeats, calledAt }: Told): number => (repeats === undefined ? calledAt : checksumOf(repeats))
+const needsAnswer = ({ outcome, isBad }: Told): boolean => outcome === 'failed' && !isBad
 
-function run(steps: readonly Step[]): { readonly all: Told[]; readonly ledger: rule.Ledger } {
-  const ledger = rule.newLedger()
+function run(steps: readonly Step[]): { readonly all: Told[]; readonly memory: rule.Memory } {
+  const memory = rule.newMemory()
   const all: Told[] = []
   const store = (one: Told, stored: string[]): void => {
     one.names.push(...stored)
     if (stored.length > 0)
       rule.store(
-        ledger,
+        memory,
         one.write,
         stored.map((name) => ({ name, value: BigInt(one.calledAt) })),
       )
   }
-  const answer = (one: Told): void => rule.answer(ledger, one.write, [printOf(one)], 0)
+  const answer = (one: Told): void => rule.answer(memory, one.write, [checksumOf(one)], 0)
   for (const [time, { kind, names, choice, message }] of steps.entries()) {
     const open = all.filter(({ outcome }) => outcome === undefined)
     const [oldest] = open
     if (kind === 'send' || kind === 'transact') {
-      const owed = all.filter((one) => isOwed(one) && one.reportedAt && !all.some(({ repeats }) => repeats === one))
-      const repeats = message === 'again' ? owed[choice % owed.length] : undefined
+      const unanswered = all.filter((one) => needsAnswer(one) && one.reportedAt && !all.some(({ repeats }) => repeats === one))
+      const repeats = message === 'again' ? unanswered[choice % unanswered.length] : undefined
       const one: Told = {
         write: newWrite(kind === 'transact'),
         calledAt: time,
@@ -59,7 +59,7 @@ function run(steps: readonly Step[]): { readonly all: Told[]; readonly ledger: r
         isBad: message === 'bad',
       }
       all.push(one)
-      rule.begin(ledger, one.write)
+      rule.begin(memory, one.write)
       if (kind === 'transact') continue
       store(one, names)
       answer(one)
@@ -68,23 +68,23 @@ function run(steps: readonly Step[]): { readonly all: Told[]; readonly ledger: r
       const one = unreported[choice % unreported.length]
       if (one === undefined) continue
       one.reportedAt = time
-      rule.settle(ledger, one.write)
+      rule.settle(memory, one.write)
     } else if (kind === 'fail' || kind === 'skip') {
       const one = open[choice % open.length]
-      if (one === undefined || rule.isRefused(ledger, one.write)) continue
+      if (one === undefined || rule.isRefused(memory, one.write)) continue
       one.outcome = kind === 'skip' ? 'skipped' : 'failed'
       if (one.write.isTransact) answer(one)
-      const failure = { error: new Error(), prints: () => [printOf(one)], batches: [] }
-      rule.fail(ledger, one.write, kind === 'skip' ? 'skipped' : { ...failure, owes: one.isBad ? 'batch' : 'records' })
+      const failure = { error: new Error(), checksums: () => [checksumOf(one)], batches: [] }
+      rule.fail(memory, one.write, kind === 'skip' ? 'skipped' : { ...failure, atRisk: one.isBad ? 'batch' : 'records' })
     } else if (oldest !== undefined) {
       if (oldest.write.isTransact) store(oldest, names)
       if (kind === 'store') continue
       if (oldest.write.isTransact) answer(oldest)
-      oldest.outcome = rule.isRefused(ledger, oldest.write) ? 'refused' : 'committed'
-      if (oldest.outcome === 'committed') rule.settle(ledger, oldest.write)
+      oldest.outcome = rule.isRefused(memory, oldest.write) ? 'refused' : 'committed'
+      if (oldest.outcome === 'committed') rule.settle(memory, oldest.write)
     }
   }
-  return { all, ledger }
+  return { all, memory }
 }
 
 /** Only offsets of other partitions leave a `send` with offsets to the next run. */
@@ -96,13 +96,13 @@ function covers(checkpoint: Told, failed: Told): boolean {
 test('no checkpoint commits past a failure, unless it was reported before, and the message is sent again', () => {
   const seen = { unawaited: 0, unanswered: 0, answered: 0 }
   const property = fc.property(fc.array(step, { minLength: 10, maxLength: 30 }), (steps) => {
-    const { all, ledger } = run(steps)
-    if (ledger.state.kind === 'stopped') seen[ledger.state.why === 'unawaited' ? 'unawaited' : 'unanswered'] += 1
+    const { all, memory } = run(steps)
+    if (memory.state.kind === 'stopped') seen[memory.state.why === 'unawaited' ? 'unawaited' : 'unanswered'] += 1
     const mayPass = (later: Told, failed: Told): boolean => {
       if (later.calledAt < (failed.reportedAt ?? Number.POSITIVE_INFINITY)) return false
       if (failed.isBad) return true
       seen.answered += 1
-      const copies = all.filter((one) => printOf(one) === printOf(failed) && one.calledAt <= later.calledAt)
+      const copies = all.filter((one) => checksumOf(one) === checksumOf(failed) && one.calledAt <= later.calledAt)
       const last = copies.at(-1) ?? failed
       return last.outcome === 'committed' || last.outcome === 'skipped' || (last !== failed && !covers(later, last))
     }
@@ -133,8 +133,8 @@ test('a caller that awaits each write, and sends a failed one again, is never st
           })),
         ),
       )
-      const { state, failures, transacts, debts } = run(steps).ledger
-      expect([state.kind, failures.size, transacts.size, debts.open]).toEqual(['open', 0, 0, []])
+      const { state, failures, transacts, unanswered } = run(steps).memory
+      expect([state.kind, failures.size, transacts.size, unanswered.writes]).toEqual(['open', 0, 0, []])
     }),
   )
 })

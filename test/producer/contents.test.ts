@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { CoordinationError } from '../../src/base/errors.js'
 import { stateTopicPrefix } from '../../src/format/fleet/state.js'
-import { contentsOf, isLoneBadRecord, printsOf, salvagedContents } from '../../src/producer/contents.js'
-import { maxPrints } from '../../src/producer/debts.js'
+import { contentsOf, isLoneBadRecord, checksumsOf, salvagedContents } from '../../src/producer/contents.js'
+import { maxChecksums } from '../../src/producer/answers.js'
 import type { PreparedSend } from '../../src/producer/records.js'
 
 type Field = string | Uint8Array | null
@@ -13,7 +13,7 @@ const stateTopic = `${stateTopicPrefix('__coordination')}accounts`
 
 test('a message weighs its key, its value and 256 bytes', () => {
   const contents = contentsOf([send('t', null, null)], contentsOf([send('t', 'key', 'value', 2)]))
-  expect(contents).toMatchObject({ messages: 3, malformed: 0, bytes: 3 * 256 + 2 * 8, prints: [] })
+  expect(contents).toMatchObject({ messages: 3, malformed: 0, bytes: 3 * 256 + 2 * 8, checksums: [] })
 })
 
 test('only a transact of over 4 MiB lets go of its records before it ends', () => {
@@ -21,7 +21,7 @@ test('only a transact of over 4 MiB lets go of its records before it ends', () =
   const transact = contentsOf([large], contentsOf([]))
   expect([transact.sends.length, contentsOf([large, large]).sends.length]).toEqual([1, 2])
   expect(contentsOf([send('t', null, null)], transact).sends).toEqual([])
-  expect(printsOf(transact)).toHaveLength(2)
+  expect(checksumsOf(transact)).toHaveLength(2)
 })
 
 test.each<[string, PreparedSend, PreparedSend, boolean]>([
@@ -35,18 +35,18 @@ test.each<[string, PreparedSend, PreparedSend, boolean]>([
   ['messages to two entities', ...pair(stateTopic, '/m/0/one/ann', '/m/0/one/bob'), false],
   ['such keys in a topic of the user', ...pair('t', '/m/0/one/ann', '/m/0/two/ann'), false],
   ['no key in a state topic', send(stateTopic, null, 'v'), send(stateTopic, null, 'v'), true],
-])('the prints of %s', (_, one, other, areEqual) => {
-  const prints = printsOf(contentsOf([one, other]))
-  expect([prints.length, prints[0] === prints[1]]).toEqual([2, areEqual])
+])('the checksums of %s', (_, one, other, areEqual) => {
+  const checksums = checksumsOf(contentsOf([one, other]))
+  expect([checksums.length, checksums[0] === checksums[1]]).toEqual([2, areEqual])
 })
 
 function pair(topic: string, one: string, other: string): [PreparedSend, PreparedSend] {
   return [send(topic, Buffer.from(one), 'v'), send(topic, Buffer.from(other), 'v')]
 }
 
-test('the prints end one past the limit, so that the excess shows', () => {
-  const sends = [send('t', null, null, 10), send('t', null, null, maxPrints)]
-  expect(printsOf(contentsOf(sends)).length).toBe(maxPrints + 1)
+test('the checksums end one past the limit, so that the excess shows', () => {
+  const sends = [send('t', null, null, 10), send('t', null, null, maxChecksums)]
+  expect(checksumsOf(contentsOf(sends)).length).toBe(maxChecksums + 1)
 })
 
 test.each<[unknown, number, number]>([
@@ -61,7 +61,7 @@ test.each<[unknown, number, number]>([
   }
   const contents = salvagedContents(records as never, prepare as never)
   expect(contents).toMatchObject({ messages, malformed })
-  expect(printsOf(contents)).toHaveLength(messages - malformed)
+  expect(checksumsOf(contents)).toHaveLength(messages - malformed)
 })
 
 const refused = (kafkaCode?: number) => CoordinationError.of('REFUSED', 'refused', { kafkaCode }, {})

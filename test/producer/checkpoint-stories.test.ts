@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import * as rule from '../../src/producer/checkpoint-rule.js'
 import { newWrite } from '../../src/producer/checkpoints.js'
-import * as debts from '../../src/producer/debts.js'
+import * as answers from '../../src/producer/answers.js'
 
 /**
  * In a step, `a` is a message, `a*3` three different ones, `note=1` a note, and `p=5` the offset of a partition.
@@ -15,42 +15,42 @@ import * as debts from '../../src/producer/debts.js'
  *     read, ended         a loop has these uncommitted batches, or no longer has that of a partition
  *     lastNote, run       the caller reads the note, or a job begins a run
  */
-function ledgerAfter(story: string, writes: { write: rule.RuledWrite; prints: number[] }[] = []): rule.Ledger {
-  const ledger = rule.newLedger()
-  let [batches, isOfRun]: [debts.Checkpoint[], boolean] = [[], false]
+function memoryAfter(story: string, writes: { write: rule.RuledWrite; checksums: number[] }[] = []): rule.Memory {
+  const memory = rule.newMemory()
+  let [batches, isOfRun]: [answers.Checkpoint[], boolean] = [[], false]
   for (const step of story.split('; ')) {
     const [verb = '', ...words] = step.split(' ')
     const stores = words.flatMap((word) => {
       const [name = '', value] = word.split('=')
-      return value === undefined ? [] : [{ name, value: name === debts.theNote ? value : BigInt(value) }]
+      return value === undefined ? [] : [{ name, value: name === answers.theNote ? value : BigInt(value) }]
     })
-    const prints = words
+    const checksums = words
       .filter((word) => /^[a-z](\*\d+)?$/.test(word))
       .flatMap((word) => Array.from({ length: Number(word.slice(2) || 1) }, (_, at) => 128 * at + word.charCodeAt(0)))
     const bytes = 2 ** 20 * Number(/(\d+)MB/.exec(step)?.[1] ?? 0)
     const begins = ['call', 'transact', 'send', 'lose'].includes(verb)
-    if (begins) writes.push({ write: Object.assign(newWrite(verb === 'transact'), { isOfRun }), prints })
-    const { write, prints: own } = writes[begins ? writes.length - 1 : Number(words[0])] ?? ({} as never)
-    const owes = words.includes('bad') ? 'batch' : words.includes('empty') ? 'nothing' : 'records'
-    if (begins) rule.begin(ledger, write)
-    if ((begins || verb === 'store') && stores.length > 0) rule.store(ledger, write, stores)
-    if (['call', 'send', 'lose', 'end'].includes(verb)) rule.answer(ledger, write, own, bytes)
+    if (begins) writes.push({ write: Object.assign(newWrite(verb === 'transact'), { isOfRun }), checksums })
+    const { write, checksums: own } = writes[begins ? writes.length - 1 : Number(words[0])] ?? ({} as never)
+    const atRisk = words.includes('bad') ? 'batch' : words.includes('empty') ? 'nothing' : 'records'
+    if (begins) rule.begin(memory, write)
+    if ((begins || verb === 'store') && stores.length > 0) rule.store(memory, write, stores)
+    if (['call', 'send', 'lose', 'end'].includes(verb)) rule.answer(memory, write, own, bytes)
     if (verb === 'fail' || verb === 'lose')
-      rule.fail(ledger, write, { error: write.serial, owes, prints: () => own, batches })
-    if (verb === 'skip') rule.fail(ledger, write, 'skipped')
-    if (['settle', 'send', 'lose'].includes(verb)) rule.settle(ledger, write)
+      rule.fail(memory, write, { error: write.serial, atRisk, checksums: () => own, batches })
+    if (verb === 'skip') rule.fail(memory, write, 'skipped')
+    if (['settle', 'send', 'lose'].includes(verb)) rule.settle(memory, write)
     if (verb === 'read') batches = stores
-    if (verb === 'ended') debts.batchEnded(ledger.debts, words[0] ?? '')
-    if (verb === 'lastNote') debts.noteRead(ledger.debts)
-    if (verb === 'run') debts.runBegan(ledger.debts)
+    if (verb === 'ended') answers.batchEnded(memory.unanswered, words[0] ?? '')
+    if (verb === 'lastNote') answers.noteRead(memory.unanswered)
+    if (verb === 'run') answers.runBegan(memory.unanswered)
     isOfRun ||= verb === 'run'
   }
-  return ledger
+  return memory
 }
 
 /** `open`, or why the writer has stopped and the oldest write that is lost. */
 function outcomeOf(story: string): string {
-  const { state } = ledgerAfter(story)
+  const { state } = memoryAfter(story)
   return state.kind === 'open' ? 'open' : `${state.why} ${state.lostAt}`
 }
 
@@ -128,6 +128,13 @@ test.each([
   ['lose a b note=2; send a note=1; send c; send d note=1', 'open'],
 ])('a part of a failed write may store its own checkpoint: %s', check)
 
+const example = 'lose a b c note=3; send a note=1; lose bad b note=2; send d note=2'
+
+test.each([
+  [`${example}; send c note=3; send e note=4`, 'open'],
+  [`${example}; send e note=4`, 'unanswered 0'],
+])('the example of the internals holds: %s', check)
+
 test.each([
   ['lose a; lastNote; send note=1 p=1', 'open'],
   ['lose a p=5; lastNote; send note=1', 'open'],
@@ -203,13 +210,13 @@ test.each([
   ['lose a b; send c 40MB; send a 40MB; send c 40MB; send b; send note=1', 'open'],
   ['lose a note=1; send b 40MB; send d note=1; lose c; send b 40MB; send c; send note=2', 'open'],
   ['lose a p=1; send b 65MB; lose c q=1; send b 1MB; send c; send q=2', 'open'],
-])('messages are forgotten past the limits, and the debt stays: %s', check)
+])('messages are forgotten past the limits, and the write stays unanswered: %s', check)
 
 test('the first failure stays the error of a stopped writer, and only later writes are refused', () => {
-  const ledger = ledgerAfter('call a; call b; call note=1; fail 1; fail 0')
-  expect(ledger.state).toMatchObject({ error: 1 })
-  expect([0, 1].map((serial) => rule.isRefused(ledger, { ...newWrite(false), serial }))).toEqual([false, true])
-  expect(rule.isRefused(ledgerAfter('lose a'), { ...newWrite(false), serial: 1 })).toBe(false)
+  const memory = memoryAfter('call a; call b; call note=1; fail 1; fail 0')
+  expect(memory.state).toMatchObject({ error: 1 })
+  expect([0, 1].map((serial) => rule.isRefused(memory, { ...newWrite(false), serial }))).toEqual([false, true])
+  expect(rule.isRefused(memoryAfter('lose a'), { ...newWrite(false), serial: 1 })).toBe(false)
 })
 
 test.each([
@@ -222,9 +229,9 @@ test.each([
   ['transact; lose bad a; settle 0', 0, false],
   ['transact; lose bad a; transact; settle 0', 0, false],
   ['call a; call note=1; fail 0', 0, false],
-])('little is remembered after %s', (story, count, seeksPrints) => {
-  const { debts: owed, failures } = ledgerAfter(story)
-  expect([owed.open.length, debts.seeksPrints(owed), failures.size]).toEqual([count, seeksPrints, 0])
+])('little is remembered after %s', (story, count, needsChecksums) => {
+  const { unanswered, failures } = memoryAfter(story)
+  expect([unanswered.writes.length, answers.needsChecksums(unanswered), failures.size]).toEqual([count, needsChecksums, 0])
 })
 
 test.each([
@@ -234,8 +241,8 @@ test.each([
   ['call a; fail 0', 'failed', false],
   ['lose a', 'reported', false],
 ])('after %s, the last write is %s', (story, phase, isOpen) => {
-  const writes: Parameters<typeof ledgerAfter>[1] = []
-  ledgerAfter(story, writes)
+  const writes: Parameters<typeof memoryAfter>[1] = []
+  memoryAfter(story, writes)
   expect(writes.slice(-1).map(({ write }) => [write.phase, rule.isOpen(write.phase)])).toEqual([[phase, isOpen]])
 })
 
@@ -245,5 +252,5 @@ test('a transact keeps only the last value of each checkpoint', () => {
     { name: 'q', value: 1n },
     { name: 'p', value: 2n },
   ]
-  expect(debts.merged([first, other], [last])).toEqual([other, last])
+  expect(answers.merged([first, other], [last])).toEqual([other, last])
 })
