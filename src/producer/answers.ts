@@ -4,7 +4,7 @@
  * A checkpoint that passes such a write would skip its records. These events answer a failed write:
  *
  *     `answer`       later writes have sent all its messages again, or one stores the same note or offsets
- *     `noteRead`     the caller has read the stored note, and so resumes before the write
+ *     `noteRead`     the caller has read the stored note, and so resumes before the write; with one exception
  *     `batchEnded`   the batch that it was for is committed, or a new loop reads that batch again
  *     `runBegan`     the job whose run has made the write begins its next run
  *
@@ -52,6 +52,8 @@ export interface FailedWrite {
   unsent: Map<number, number> | undefined
   /** Whether a job's run has made the write. */
   readonly isOfRun: boolean
+  /** Set if the note was read since the failure, and the write has stayed unanswered. The caller may be sound. */
+  isNoteRead?: true
 }
 
 /** Only the functions of this file change it. */
@@ -140,7 +142,11 @@ export function answer(
 }
 
 /** The first failed write that a new write's checkpoints would skip, after the `answers` that the write has given. */
-export function firstSkipped(all: Unanswered, write: StoringWrite, answers: readonly Answer[]): FailedWrite | undefined {
+export function firstSkipped(
+  all: Unanswered,
+  write: StoringWrite,
+  answers: readonly Answer[],
+): FailedWrite | undefined {
   const { serial, stores } = write
   const passed = all.writes.filter((failed) => failed.serial < serial && passes(stores, failed.passedBy))
   const retries = answers.filter(({ isRetry }) => isRetry)
@@ -167,12 +173,23 @@ function mayPass(
 
 /** Whether `allowed` was not called before `failed`, and has each checkpoint of `write`, by name. */
 function takesPlaceOf(allowed: StoringWrite, write: StoringWrite, failed: FailedWrite): boolean {
-  return failed.serial <= allowed.serial && write.stores.every(({ name }) => valueIn(allowed.stores, name) !== undefined)
+  return (
+    failed.serial <= allowed.serial && write.stores.every(({ name }) => valueIn(allowed.stores, name) !== undefined)
+  )
 }
 
-/** The note rewinds no read loop, so the offsets of uncommitted batches still pass a failed write. */
-export function noteRead(all: Unanswered): void {
+/**
+ * The note rewinds no read loop, so the offsets of uncommitted batches still pass a failed write.
+ *
+ * Other code than the failed writer may have read the note, as for a gauge. So a write with a note of its own stays
+ * unanswered if a new term cures its failure. Any other write could stop each new term too.
+ */
+export function noteRead(all: Unanswered, isCuredByNewTerm: (error: unknown) => boolean): void {
   all.writes = all.writes.filter((failed) => {
+    if (valueIn(failed.stores, theNote) !== undefined && !failed.isOfRun && isCuredByNewTerm(failed.error)) {
+      failed.isNoteRead = true
+      return true
+    }
     failed.passedBy = (failed.passedBy ?? failed.batches).filter((name) => name !== theNote)
     return failed.passedBy.length > 0
   })

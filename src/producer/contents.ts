@@ -4,8 +4,8 @@ import { isObject } from '../base/option-checks.js'
 import { entityBytesOf } from '../format/fleet/message.js'
 import { stateTopicPrefix } from '../format/fleet/state.js'
 import { crc32c } from '../kafka/wire/bytes/crc32c.js'
-import type { Sendable } from './codec.js'
 import { maxChecksums } from './answers.js'
+import type { Sendable } from './codec.js'
 import type { GuardedRecord, PreparedSend } from './records.js'
 
 export interface Contents {

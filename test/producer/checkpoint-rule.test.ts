@@ -4,9 +4,9 @@
  */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { theNote } from '../../src/producer/answers.js'
 import * as rule from '../../src/producer/checkpoint-rule.js'
 import { newWrite, type Write } from '../../src/producer/checkpoints.js'
-import { theNote } from '../../src/producer/answers.js'
 
 interface Told {
   readonly write: Write
@@ -49,7 +49,9 @@ function run(steps: readonly Step[]): { readonly all: Told[]; readonly memory: r
     const open = all.filter(({ outcome }) => outcome === undefined)
     const [oldest] = open
     if (kind === 'send' || kind === 'transact') {
-      const unanswered = all.filter((one) => needsAnswer(one) && one.reportedAt && !all.some(({ repeats }) => repeats === one))
+      const unanswered = all.filter(
+        (one) => needsAnswer(one) && one.reportedAt && !all.some(({ repeats }) => repeats === one),
+      )
       const repeats = message === 'again' ? unanswered[choice % unanswered.length] : undefined
       const one: Told = {
         write: newWrite(kind === 'transact'),
@@ -75,7 +77,11 @@ function run(steps: readonly Step[]): { readonly all: Told[]; readonly memory: r
       one.outcome = kind === 'skip' ? 'skipped' : 'failed'
       if (one.write.isTransact) answer(one)
       const failure = { error: new Error(), checksums: () => [checksumOf(one)], batches: [] }
-      rule.fail(memory, one.write, kind === 'skip' ? 'skipped' : { ...failure, atRisk: one.isBad ? 'batch' : 'records' })
+      rule.fail(
+        memory,
+        one.write,
+        kind === 'skip' ? 'skipped' : { ...failure, atRisk: one.isBad ? 'batch' : 'records' },
+      )
     } else if (oldest !== undefined) {
       if (oldest.write.isTransact) store(oldest, names)
       if (kind === 'store') continue

@@ -1,8 +1,8 @@
 /** Which orders of writes stop a writer. Each story runs on the rule alone, and its writes are numbered from 0. */
 import { expect, test } from 'vitest'
+import * as answers from '../../src/producer/answers.js'
 import * as rule from '../../src/producer/checkpoint-rule.js'
 import { newWrite } from '../../src/producer/checkpoints.js'
-import * as answers from '../../src/producer/answers.js'
 
 /**
  * In a step, `a` is a message, `a*3` three different ones, `note=1` a note, and `p=5` the offset of a partition.
@@ -13,7 +13,7 @@ import * as answers from '../../src/producer/answers.js'
  *     settle N            the write commits, or its promise rejects
  *     send, lose          a whole awaited write that commits, or fails
  *     read, ended         a loop has these uncommitted batches, or no longer has that of a partition
- *     lastNote, run       the caller reads the note, or a job begins a run
+ *     lastNote, run       the caller reads the note, or a job begins a run; `cured` if a new term would help
  */
 function memoryAfter(story: string, writes: { write: rule.RuledWrite; checksums: number[] }[] = []): rule.Memory {
   const memory = rule.newMemory()
@@ -41,7 +41,7 @@ function memoryAfter(story: string, writes: { write: rule.RuledWrite; checksums:
     if (['settle', 'send', 'lose'].includes(verb)) rule.settle(memory, write)
     if (verb === 'read') batches = stores
     if (verb === 'ended') answers.batchEnded(memory.unanswered, words[0] ?? '')
-    if (verb === 'lastNote') answers.noteRead(memory.unanswered)
+    if (verb === 'lastNote') answers.noteRead(memory.unanswered, () => words.includes('cured'))
     if (verb === 'run') answers.runBegan(memory.unanswered)
     isOfRun ||= verb === 'run'
   }
@@ -137,6 +137,13 @@ test.each([
 
 test.each([
   ['lose a; lastNote; send note=1 p=1', 'open'],
+  ['lose a note=1; lastNote; send b note=2', 'open'],
+  ['lose a note=1; lastNote cured; send b note=2', 'note-read 0'],
+  ['lose a note=1; lastNote cured; send b note=1; send note=2', 'open'],
+  ['lose a note=1; lastNote cured; send a b note=2', 'open'],
+  ['lose a; lastNote cured; send b note=2', 'open'],
+  ['lose a p=5; lastNote cured; send note=1', 'open'],
+  ['run; lose a note=1; lastNote cured; send b note=2', 'open'],
   ['lose a p=5; lastNote; send note=1', 'open'],
   ['lose a p=5; lastNote; send p=6', 'unanswered 0'],
   ['read p=5; lose a; lastNote; send note=1 q=1', 'open'],
@@ -231,7 +238,11 @@ test.each([
   ['call a; call note=1; fail 0', 0, false],
 ])('little is remembered after %s', (story, count, needsChecksums) => {
   const { unanswered, failures } = memoryAfter(story)
-  expect([unanswered.writes.length, answers.needsChecksums(unanswered), failures.size]).toEqual([count, needsChecksums, 0])
+  expect([unanswered.writes.length, answers.needsChecksums(unanswered), failures.size]).toEqual([
+    count,
+    needsChecksums,
+    0,
+  ])
 })
 
 test.each([

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { CoordinationError } from '../../src/base/errors.js'
 import { stateTopicPrefix } from '../../src/format/fleet/state.js'
-import { contentsOf, isLoneBadRecord, checksumsOf, salvagedContents } from '../../src/producer/contents.js'
 import { maxChecksums } from '../../src/producer/answers.js'
+import { checksumsOf, contentsOf, isLoneBadRecord, salvagedContents } from '../../src/producer/contents.js'
 import type { PreparedSend } from '../../src/producer/records.js'
 
 type Field = string | Uint8Array | null

@@ -1,8 +1,8 @@
 /** A burst that the backlog refuses fails very many writes at once. Forgetting them must not block the event loop. */
 import { expect, test } from 'vitest'
+import { maxChecksums, needsChecksums, theNote } from '../../src/producer/answers.js'
 import { answer, begin, fail, isRefused, newMemory, settle, store } from '../../src/producer/checkpoint-rule.js'
 import { newWrite } from '../../src/producer/checkpoints.js'
-import { maxChecksums, needsChecksums, theNote } from '../../src/producer/answers.js'
 
 function cpuOf(work: () => void): number {
   const before = process.cpuUsage()
@@ -70,7 +70,10 @@ test.each([
   [maxChecksums + 1, true],
 ])('%i failed writes are kept as one, and after all are sent again a note is refused: %s', (count, isNoteRefused) => {
   const writer = afterFailures(count)
-  expect([writer.memory.unanswered.writes.length, needsChecksums(writer.memory.unanswered)]).toEqual([1, !isNoteRefused])
+  expect([writer.memory.unanswered.writes.length, needsChecksums(writer.memory.unanswered)]).toEqual([
+    1,
+    !isNoteRefused,
+  ])
   for (let checksum = 0; checksum < count; checksum++) writer.send(checksum)
   expect(writer.isNoteRefused()).toBe(isNoteRefused)
 })

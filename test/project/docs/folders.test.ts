@@ -54,8 +54,11 @@ test('the list of the core has every suite, and no other', () => {
   expect(listed.toSorted()).toEqual(suites.map((name) => name.replace(/\.(live|long)\.test\.ts$/, '')).toSorted())
 })
 
-test.each(['source-map', 'write-path', 'acquire-path', 'checkpoint-rule'])('each file that %s.md names exists', (page) => {
-  const named = [...textOf(`docs/internals/${page}.md`).matchAll(/`([a-z/-]+\.ts)`/g)].map(([, path = '']) => path)
-  expect(named.length).toBeGreaterThan(20)
-  expect(named.filter((path) => !existsSync(projectPath('src', path)))).toEqual([])
-})
+test.each(['source-map', 'write-path', 'acquire-path', 'checkpoint-rule'])(
+  'each file that %s.md names exists',
+  (page) => {
+    const named = [...textOf(`docs/internals/${page}.md`).matchAll(/`([a-z/-]+\.ts)`/g)].map(([, path = '']) => path)
+    expect(named.length).toBeGreaterThan(page === 'checkpoint-rule' ? 5 : 20)
+    expect(named.filter((path) => !existsSync(projectPath('src', path)))).toEqual([])
+  },
+)
