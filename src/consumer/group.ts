@@ -14,6 +14,7 @@ import { checkResponse, isUnserved, OperatingFailure } from '../kafka/requests/f
 import { backoffMs } from '../kafka/requests/retry.js'
 import { nameOf, persist, type Source } from '../kafka/requests/source.js'
 import { servesUpTo } from '../kafka/requests/versions.js'
+import type { CommitHabit } from './commit-habit.js'
 import type { OldTransactions } from './fetch/old-transactions.js'
 
 export type GroupOffset = ApiResponse<'OffsetFetch'>['topics'][number]['partitions'][number]
@@ -36,6 +37,8 @@ interface GroupSnapshot {
 
 export class Group {
   readonly id: string
+  /** The habit of each loop's handler, by the loop's first topic. It outlasts loops and terms, and shards share it. */
+  readonly habits: Map<string, CommitHabit> = new Map()
   readonly #cluster: Cluster
   readonly #transactions: OldTransactions
   #warn: ((text: string) => void) | undefined

@@ -1,7 +1,10 @@
-/** Reports a reader that has been stalled for 5 s: in the log, in `health`, and for shards by an event. */
+/** Reports a reader that has been stalled for a while: in the log, in `health`, and for shards by an event. */
 import type { Runtime, Timer } from '../base/runtime.js'
 import { type ReportStall, type StallCause, stallMs } from '../kafka/requests/source.js'
 import type { Diagnostics } from '../telemetry/diagnostics.js'
+
+/** How long a handler may hold an uncommitted batch. Java's consumer allows as much, and no fitted batch is longer. */
+const hangMs = 300_000
 
 /** Names a reader in the log. */
 export interface Subject {
@@ -19,7 +22,7 @@ export class Stalls {
   readonly #subject: Subject
   readonly #runtime: Runtime
   readonly #diagnostics: Diagnostics
-  /** The current stalls that have lasted for 5 s, oldest first. */
+  /** The current stalls that have lasted long enough, oldest first. */
   readonly #reported = new Set<ReadStall>()
 
   constructor(subject: Subject, runtime: Runtime, diagnostics: Diagnostics) {
@@ -40,7 +43,7 @@ export class Stalls {
     let current: ReadStall | undefined
     const emit = ({ reason }: StallCause, state: 'began' | 'ended'): void => {
       const { fleet } = this.#subject
-      if (fleet !== undefined && shard !== undefined)
+      if (fleet !== undefined && shard !== undefined && reason !== 'handler')
         this.#diagnostics.emit('shard-waiting', { fleet, shard, topic, reason, state })
     }
     return (cause) => {
@@ -49,7 +52,7 @@ export class Stalls {
       if (current !== undefined && this.#reported.delete(current)) emit(current.cause, 'ended')
       current = undefined
       if (cause === undefined) return
-      const timer = this.#runtime.setTimer(stallMs, () => {
+      const timer = this.#runtime.setTimer(cause.reason === 'handler' ? hangMs : stallMs, () => {
         emit(cause, 'began')
         void this.#report(stall)
       })

@@ -15,7 +15,7 @@ export interface Source extends TopicPartition {
 
 /** Why a reader waits. */
 export interface StallCause {
-  readonly reason: 'open-transaction' | 'undecided-offset' | 'consumers' | 'unavailable'
+  readonly reason: 'open-transaction' | 'undecided-offset' | 'consumers' | 'unavailable' | 'handler'
   /** The end of the warning "Reading waits, because ...". Two causes with the same text count as the same cause. */
   readonly text: string
   /** Fetches details for the warning. Never rejects. */

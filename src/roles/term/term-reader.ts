@@ -15,6 +15,7 @@ export function termReader(term: Term): TermReader {
     ...plainOwner(services, { role }, term.signal, term.stalls),
     watchLoop: () => term.progressClock?.watchLoop(),
     progressTimeoutMs: () => term.progressClock?.timeoutMs,
+    isInRun: () => term.recordsRuns,
     threw() {
       term.isSignalKnown ||= term.signal.aborted
     },

@@ -7,7 +7,7 @@ const config: ViteUserConfig = defineConfig({
       'test/{election,format}/*.test.ts',
       'test/jobs/{next-step,order-rules,plan,reports}.test.ts',
       'test/producer/{checkpoint-stories,contents,note-order,seconds}.test.ts',
-      'test/consumer/{batch-fit,packed-rows,taking}.test.ts',
+      'test/consumer/{batch-fit,commit-habit,packed-rows,taking}.test.ts',
       'test/topics/true-rows.test.ts',
       'test/kafka/requests/committed.test.ts',
       'test/base/public-failure.test.ts',
