@@ -125,7 +125,7 @@ export class Feeds {
     }
   }
 
-  /** The member recovers, so a program that ignores the rejection would turn healthy without its feed. */
+  /** The member recovers, so the log would not show that a program which ignores the rejection lacks its feed. */
   #warnOfStop(topic: string, error: Error): void {
     const { fleet } = this.#member
     const message = `The feed of '${topic}' into '${fleet}' has stopped for good in this process; call feed() again, or restart the process. ${error.message}`
