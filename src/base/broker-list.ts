@@ -38,11 +38,12 @@ export function brokerName(node: { readonly id: number; readonly host: string; r
 
 export const advertisedHint = '; the broker advertises this address; check that it runs, and its advertised.listeners'
 
-/** @throws what `refusal` makes of the rest of a sentence about the list. */
+/** A `#` behind a blank or a comma begins a remark. @throws what `refusal` makes of the rest of a sentence about the list. */
 export function brokerListOf(text: string, refusal: (predicate: string) => Error): BrokerList {
   // A password may stand before the last @ of a URL, or behind the first = of a connection string, and may hold commas.
   // An address with either sign is refused below.
   const addresses = text
+    .replace(/(^|[\s,])#.*$/gm, '')
     .replace(/^.*@/s, '...@')
     .replace(/=.*$/s, '=...')
     .split(/[\s,]+/)
@@ -51,13 +52,15 @@ export function brokerListOf(text: string, refusal: (predicate: string) => Error
   const names = new Set<string>()
   const brokers = addresses.map((address) => {
     const [, protocol = '', host = '', port = String(defaultPort)] =
-      /^(?:(\w+):\/\/)?([^\s/@:="'[\]]+|\[[^\]]+\])(?::(\d{1,5}))?$/.exec(address) ?? []
+      /^(?:(\w+):\/\/)?([^\s/@:=#;"'[\]]+|\[[^\]]+\])(?::(\d{1,5}))?$/.exec(address) ?? []
     names.add(protocol.toUpperCase())
     const isKnown = protocol === '' || protocols[protocol.toUpperCase()] !== undefined
-    const isHost = host.startsWith('[') ? isIPv6(host.slice(1, -1)) : host !== ''
+    const isHost = host.startsWith('[') ? isIPv6(host.slice(1, -1)) : /[\p{L}\d]/u.test(host)
     if (isHost && isKnown && Number(port) >= 1 && Number(port) <= 65_535) return `${host}:${port}`
     const hint = /::|(:[\da-f]+){7}/i.test(address) ? '; write an IPv6 address as in [::1]:9092' : ''
-    throw refusal(`names ${JSON.stringify(address)}, ${wanted}${hint}`)
+    // What was taken for a remark may be the rest of a password.
+    const shown = text.includes('@') && !address.includes('@') ? '...' : address
+    throw refusal(`names ${JSON.stringify(shown)}, ${wanted}${hint}`)
   })
   const [protocol = '', ...others] = names
   if (others.length > 0) throw refusal('names brokers with different protocols; give all the same one')

@@ -1,6 +1,7 @@
 /** Servers on loopback ports at which a client finds no Kafka, or a Kafka that advertises a wrong address. Each ends with its test. */
 import { once } from 'node:events'
-import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
+import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
+import { Worker } from 'node:worker_threads'
 import { onTestFinished } from 'vitest'
 import { converse } from '../../src/testing/dev-broker/conversation.js'
 import { MemoryCluster } from '../../src/testing/index.js'
@@ -27,6 +28,25 @@ export const wrongAddresses: Readonly<
   refused: async () => `127.0.0.1:${await freePort()}`,
   silent: () => listening(createServer()),
   closing: () => listening(createServer((socket) => socket.destroy())),
+}
+
+/** An address that drops each SYN, as a firewall does: its listener accepts nothing, and its backlog is full. */
+export async function unreachableAddress(): Promise<string> {
+  const listen = `
+    const server = require('node:net').createServer().listen({ port: 0, host: '127.0.0.1', backlog: 1 }, () => {
+      require('node:worker_threads').parentPort.postMessage(server.address().port)
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)
+    })`
+  const worker = new Worker(listen, { eval: true })
+  const [port] = await once(worker, 'message')
+  // Linux queues one connection more than the backlog.
+  const fillers = [0, 1].map(() => connect(port, '127.0.0.1').on('error', () => undefined))
+  onTestFinished(async () => {
+    for (const filler of fillers) filler.destroy()
+    await worker.terminate()
+  })
+  await Promise.all(fillers.map((filler) => once(filler, 'connect')))
+  return `127.0.0.1:${port}`
 }
 
 /** The address of a single broker that advertises `address`. */

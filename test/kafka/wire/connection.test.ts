@@ -325,7 +325,7 @@ describe('connections', () => {
     await closed
   })
 
-  test('leaveSeed keeps a seed that is still connecting, so that a slow one is not redialled', async () => {
+  test('leaveSeed keeps a seed whose dial has only just begun', async () => {
     const { broker, connection } = await setUp({ script: () => {} })
     const ask = () => connection.request('seed', 'work', endTxn, { expiresAt: systemRuntime.monotonicNow() + 5_000 })
     const both = [ask()]

@@ -37,7 +37,25 @@ test('broker lists in the usual formats parse to the same hosts and ports as wit
   fc.assert(property, { seed: 1 })
 })
 
+test.each<[string | string[], string[]]>([
+  ['a:1 # was b:1', ['a:1']],
+  ['a:1,#b:1', ['a:1']],
+  ['a:1 # BROKERS=b:1, ask ops@example.com\nc:1', ['a:1', 'c:1']],
+  ['# the old one: b:1\r\na:1', ['a:1']],
+  [
+    ['a:1 # was b:1', '#d:1', 'c:1'],
+    ['a:1', 'c:1'],
+  ],
+])('the remarks of %j are ignored', (list, wanted) => {
+  expect(kafkajsConfigOf({ brokers: list }).brokers).toEqual(wanted)
+})
+
 test.each<[object, string]>([
+  [{ brokers: '# a:1' }, 'kafka.brokers is empty'],
+  [{ brokers: 'a#was b:1' }, 'names "a#was"'],
+  [{ brokers: 'a:1 ; was b:1' }, 'names ";"'],
+  [{ brokers: 'a:1 -- was b:1' }, 'names "--"'],
+  [{ brokers: `app:${secret} #1@a:1` }, 'names "..."'],
   [{}, `kafka.brokers is undefined, wanted 'host:port', as in ${form}`],
   [{ brokers: [] }, 'kafka.brokers is empty'],
   [{ brokers: ['a:1', undefined] }, 'kafka.brokers[1] is undefined'],

@@ -68,7 +68,8 @@ describe.each<Setup>([
   test('describes a role', async () => {
     const { client } = slowClient(setup)
     await clock.settle(newClient({ memberId: 'other' }).acquire('role'))
-    expect(await settle(client.describe('role'))).toMatchObject({ leader: 'other' })
+    // Whether a renewal proves the leader during the call is a matter of chance.
+    expect(await settle(client.describe('role'))).toMatchObject({ holder: 'other', authority: 'current' })
   })
 
   test('reads a topic', async () => {

@@ -31,19 +31,25 @@ const sasl = {
 } as unknown as SASLOptions
 
 export interface Dials {
+  /** The entries at the head of the list. A `silent` one accepts connections, and an `unreachable` one does not. */
+  readonly dead?: readonly ('silent' | 'unreachable' | 'refused')[]
+  readonly onDial?: (port: number, socket: Socket) => void
   readonly hasSasl?: boolean
   /** The time of the TCP and TLS handshakes. */
   readonly connectMs?: number
 }
 
-export function virtualKafka(delayOf: Delay, { hasSasl = false, connectMs = 1 }: Dials = {}): Kafka {
-  const brokers = cluster.nodes.map(({ id }) => `broker:${id}`)
+export function virtualKafka(delayOf: Delay, { hasSasl = false, connectMs = 1, dead = [], onDial }: Dials = {}): Kafka {
+  const brokers = [...dead.map((host) => `${host}:1`), ...cluster.nodes.map(({ id }) => `broker:${id}`)]
   return kafkaAt(brokers, {
     connectionTimeout: 10_000,
     ...(hasSasl && { sasl }),
-    socketFactory: ({ port, onConnect }) => {
-      clock.setTimer(connectMs, onConnect)
-      return socketTo(port, delayOf)
+    socketFactory: ({ host, port, onConnect }) => {
+      const socket = socketTo(port, host === 'broker' ? delayOf : () => Number.POSITIVE_INFINITY)
+      if (host === 'refused') clock.setTimer(1, () => socket.destroy(new Error('connect ECONNREFUSED')))
+      else if (host !== 'unreachable') clock.setTimer(connectMs, onConnect)
+      onDial?.(port, socket)
+      return socket
     },
   })
 }
