@@ -182,9 +182,12 @@ test('small batches that expand a hundredfold are not held together', async () =
 
 test('a value that is kept does not hold the other batches of its run', async () => {
   const { records } = await drain(bufferOf(orders('lz4', (n) => `order ${n} `.repeat(30))))
-  expect(Math.max(...records.map(({ value }) => value?.buffer.byteLength ?? 0))).toBeLessThanOrEqual(
-    Buffer.poolSize + 64,
-  )
+  expect(Math.max(...records.map(({ value }) => value?.buffer.byteLength ?? 0))).toBeLessThanOrEqual(8 * 1024)
+})
+
+test("a value that is kept from a short run does not hold Node's pool of buffers", async () => {
+  const { records } = await drain(bufferOf(logOf(['a', 'b', 'c'].map((one) => ({ packing: 'lz4', values: [one] })))))
+  expect(Math.max(...records.map(({ value }) => value?.buffer.byteLength ?? Infinity))).toBeLessThan(100)
 })
 
 test.each([
