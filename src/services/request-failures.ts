@@ -21,7 +21,13 @@ const slowResponses = "Kafka's responses are slow"
 
 interface Pace {
   readonly responseTimes: Pick<ResponseTimes, 'responseMs' | 'lastSlowMs'>
-  readonly settings: Pick<Settings, 'policy'>
+  readonly settings: Pick<Settings, 'policy' | 'requestTimeoutMs' | 'requestTimeoutIsFixed'>
+}
+
+/** Names only what is too short, because the advised value would lower the other option. */
+function stepOf(isLeaseShort: boolean, isTimeoutShort: boolean): string | undefined {
+  if (isLeaseShort) return isTimeoutShort ? 'raise leaseMs and requestTimeoutMs' : 'raise only leaseMs'
+  return isTimeoutShort ? 'raise requestTimeoutMs' : undefined
 }
 
 export class RequestFailures {
@@ -120,8 +126,10 @@ export class RequestFailures {
   #alertSlow(responseMs: number): void {
     if (!this.#slowAlerts.allows()) return
     const neededMs = Math.ceil((responsesInAdvice * responseMs) / 1_000) * 1_000
-    const message = `${slowText(responseMs)}. Check the load of the brokers and the network. If calls fail or terms end, raise leaseMs and requestTimeoutMs to ${neededMs}`
-    this.#diagnostics.alert({}, message)
+    const { policy, requestTimeoutMs, requestTimeoutIsFixed } = this.#pace.settings
+    const step = stepOf(policy.leaseMs < neededMs, !requestTimeoutIsFixed || requestTimeoutMs < neededMs)
+    const advice = step === undefined ? '' : `. If calls fail or terms end, ${step} to ${neededMs}`
+    this.#diagnostics.alert({}, `${slowText(responseMs)}. Check the load of the brokers and the network${advice}`)
   }
 
   /**

@@ -59,14 +59,31 @@ describe('a coordinator that owes a marker', () => {
   })
 })
 
-function watchedFailures(): { readonly failures: RequestFailures; readonly warnings: readonly string[] } {
+function watchedFailures(
+  settings = {},
+  lastSlowMs?: number,
+): { readonly failures: RequestFailures; readonly warnings: readonly string[] } {
   const warnings: string[] = []
-  const pace = { responseTimes: { responseMs: 0, lastSlowMs: undefined }, settings: { policy: leasePolicy({}) } }
+  const pace = {
+    responseTimes: { responseMs: lastSlowMs ?? 0, lastSlowMs },
+    settings: { policy: leasePolicy({}), requestTimeoutMs: 5_000, requestTimeoutIsFixed: false, ...settings },
+  }
   return { failures: new RequestFailures(clock, diagnosticsTo(warningsTo(warnings)), pace), warnings }
 }
 
 describe('the warning about requests without a response', () => {
   useCluster()
+
+  test.each([
+    [600, {}, 'raise requestTimeoutMs to 12000'],
+    [2_000, {}, 'raise leaseMs and requestTimeoutMs to 40000'],
+    [2_000, { requestTimeoutMs: 60_000, requestTimeoutIsFixed: true }, 'raise only leaseMs to 40000'],
+    [600, { requestTimeoutMs: 60_000, requestTimeoutIsFixed: true }, undefined],
+  ])('advises to raise only what is too short, with responses of %i ms and %j', (ms, settings, advice) => {
+    const { failures, warnings } = watchedFailures(settings, ms)
+    failures.trackFailure('seed', new Error('timed out'))
+    expect(warnings.map((text) => /raise .*/.exec(text)?.[0])).toEqual([advice])
+  })
 
   test.each(['killBroker', 'pauseBroker'] as const)('names the broker after %s', async (fault) => {
     await owedMarker()

@@ -49,6 +49,7 @@ export const advice: readonly (readonly [words: string, replacement: Replacement
   ['lower transactionTimeoutMs or leaseMs', ifFlag('leaseMs', 'lower --lease-ms', 'raise that setting')],
   // Connections
   ['raise leaseMs and requestTimeoutMs', ifFlag('leaseMs', `raise --lease-ms and ${timeout}`, `raise ${timeout}`)],
+  ['raise only leaseMs', ifFlag('leaseMs', 'raise --lease-ms', "raise the members' lease")],
   [
     "raise requestTimeoutMs or the call's timeoutMs",
     ifFlag('timeoutMs', `raise --timeout-ms or ${timeout}`, `raise ${timeout}`),
