@@ -5,6 +5,7 @@ import { stepMsOf } from './work.js'
 
 const any = Number.POSITIVE_INFINITY
 const has = (draw: Draw, trouble: Draw['trouble']): boolean => [draw.trouble, draw.secondTrouble].includes(trouble)
+const handlesNoError = (draw: Draw): boolean => ['throws', 'retries', 'logs'].includes(draw.habit)
 const hasFittedBatches = (draw: Draw): boolean => readsTopic(draw) && draw.maxMessages === 'default'
 
 /** How often a loop can begin with small batches. Each replica of a deploy can get the work, and pass it on. */
@@ -41,7 +42,7 @@ export const intended: readonly Intended[] = [
       'A program that does not handle an error fails sooner in a small batch, and so more often. It also commits what precedes the error, and skips nothing in silence.',
     allowance: (draw) =>
       hasFittedBatches(draw) &&
-      ['throws', 'retries', 'logs'].includes(draw.habit) &&
+      handlesNoError(draw) &&
       (troublesOf(draw, 'refused').length > 0 || has(draw, 'api:flaky')) && {
         errors: any,
         unhealthyS: any,
@@ -71,7 +72,7 @@ export const intended: readonly Intended[] = [
       'A program that never gets past a refused record meets it sooner in longer batches. It then fails loudly, as on every release.',
     allowance: (draw) =>
       hasFittedBatches(draw) &&
-      ['throws', 'retries', 'logs'].includes(draw.habit) &&
+      handlesNoError(draw) &&
       troublesOf(draw, 'refused').length > 0 && { finishS: any, delayS: any, errors: any, unhealthyS: any },
   },
   {

@@ -61,7 +61,14 @@ const [firstSeed, draws, threads, filter] = [
   parseFilter(flags.only),
 ]
 const [older, newer] = [await buildOf(flags.older), await buildOf(flags.newer)]
-const excuses = intended.filter(({ release }) => isBetween(release, older.version, newer.version))
+// A difference that the older commit lists already must not excuse a later change.
+const listed = spawnSync('git', ['-c', 'safe.directory=*', 'show', `${older.commit}:test/system/compare/intended.ts`], {
+  cwd: projectRoot,
+  encoding: 'utf8',
+}).stdout
+const excuses = intended.filter(
+  ({ release, reason }) => isBetween(release, older.version, newer.version) && !listed.includes(reason),
+)
 const replay = `npm run compare -- --older ${older.commit}${newer.commit ? ` --newer ${newer.commit}` : ''}`
 const sides = ['older', 'newer'] as const
 
