@@ -4,7 +4,7 @@
  * A checkpoint that passes such a write would skip its records. These events answer a failed write:
  *
  *     `answer`       later writes have sent all its messages again, or one stores the same note or offsets
- *     `noteRead`     the caller has read the stored note, and so resumes before the write; with one exception
+ *     `noteRead`     the caller has called `lastNote`, and so resumes before the write
  *     `batchEnded`   the batch that it was for is committed, or a new loop reads that batch again
  *     `runBegan`     the job whose run has made the write begins its next run
  *
@@ -12,7 +12,7 @@
  * the write stays unanswered. So a leader that drops writes and stores no checkpoint neither grows nor stays slow.
  */
 
-/** The name of the role's note among the checkpoints. The names of offsets have blanks. */
+/** The name of the role's note among the checkpoints. The names of offsets have blanks, so none equals it. */
 export const theNote = 'note'
 
 /** The text of a note, or the offset of a group in one partition. */
@@ -141,18 +141,17 @@ export function answer(
   return answers
 }
 
-/** The first failed write that a new write's checkpoints would skip, after the `answers` that the write has given. */
-export function firstSkipped(
-  all: Unanswered,
-  write: StoringWrite,
-  answers: readonly Answer[],
-): FailedWrite | undefined {
+/**
+ * The first failed write that a new write's checkpoints would skip, after the `answers` that the write has given. If
+ * there is none, the write may become `lastPassing`.
+ */
+export function findLost(all: Unanswered, write: StoringWrite, answers: readonly Answer[]): FailedWrite | undefined {
   const { serial, stores } = write
   const passed = all.writes.filter((failed) => failed.serial < serial && passes(stores, failed.passedBy))
   const retries = answers.filter(({ isRetry }) => isRetry)
-  const skipped = passed.find((failed) => !mayPass(write, failed, retries, all.lastPassing))
-  if (passed.length > 0 && skipped === undefined) all.lastPassing = { serial, stores }
-  return skipped
+  const lost = passed.find((failed) => !mayPass(write, failed, retries, all.lastPassing))
+  if (passed.length > 0 && lost === undefined) all.lastPassing = { serial, stores }
+  return lost
 }
 
 /** The three cases in which a checkpoint may pass a failed write that is not wholly answered yet. */
@@ -162,27 +161,28 @@ function mayPass(
   retries: readonly Answer[],
   lastPassing: StoringWrite | undefined,
 ): boolean {
-  // 1. The write retries a part of the failed one. A caller that splits a write gives each part its own checkpoint.
+  // 1. The write is a retry of the failed one. A caller that splits a write gives each part its own checkpoint.
   if (retries.some(({ to }) => to === failed)) return true
-  // 2. The write retries a later write, whose checkpoint was allowed before that write failed too.
-  if (retries.some(({ before }) => before.kind === 'checkpoint' && takesPlaceOf(before, write, failed))) return true
-  // 3. The write repeats the checkpoint that was last allowed, as the dead letter for a part does.
+  // 2. The write is a retry of a later write, whose checkpoint was allowed before that write failed too.
+  if (retries.some(({ before }) => before.kind === 'checkpoint' && isCoveredBy(write, before, failed))) return true
+  // 3. The write stores no more than the checkpoint that was last allowed, as the dead letter for a part does.
   if (lastPassing === undefined) return false
-  return storesNoMore(write.stores, lastPassing.stores) && takesPlaceOf(lastPassing, write, failed)
+  return storesNoMore(write.stores, lastPassing.stores) && isCoveredBy(write, lastPassing, failed)
 }
 
-/** Whether `allowed` was not called before `failed`, and has each checkpoint of `write`, by name. */
-function takesPlaceOf(allowed: StoringWrite, write: StoringWrite, failed: FailedWrite): boolean {
+/** Whether the permission of `allowed` covers `write`: it came no sooner than `failed`, and names each checkpoint. */
+function isCoveredBy(write: StoringWrite, allowed: StoringWrite, failed: FailedWrite): boolean {
   return (
     failed.serial <= allowed.serial && write.stores.every(({ name }) => valueIn(allowed.stores, name) !== undefined)
   )
 }
 
 /**
- * The note rewinds no read loop, so the offsets of uncommitted batches still pass a failed write.
+ * The caller has called `lastNote`, and so resumes before the failed writes. That answers them, with two exceptions:
  *
- * Other code than the failed writer may have read the note, as for a gauge. So a write with a note of its own stays
- * unanswered if a new term cures its failure. Any other write could stop each new term too.
+ * - The note rewinds no read loop, so the offsets of uncommitted batches still pass a failed write.
+ * - Other code may have read the note, as for a gauge. So a write with a note of its own stays unanswered if a new term
+ *   cures its failure. Other failures may recur in each term, and would then stop a sound leader for ever.
  */
 export function noteRead(all: Unanswered, isCuredByNewTerm: (error: unknown) => boolean): void {
   all.writes = all.writes.filter((failed) => {
@@ -216,6 +216,7 @@ export function runBegan(all: Unanswered): void {
   all.writes = all.writes.filter(({ isOfRun }) => !isOfRun)
 }
 
+/** Compares only names. `mayPass` decides whether a checkpoint that passes a write would skip it. */
 export function passes(stores: readonly Checkpoint[], passedBy: FailedWrite['passedBy']): boolean {
   return stores.some(({ name }) => passedBy?.includes(name) ?? true)
 }
@@ -231,7 +232,7 @@ export function merged(earlier: readonly Checkpoint[], later: readonly Checkpoin
 
 /**
  * Whether a write stores no more than an earlier one. If they have partitions in common, none of those offsets may be
- * higher. Otherwise both must have the same note, because notes have no order.
+ * higher, and nothing else is compared. Otherwise both must have the same note, because notes have no order.
  */
 function storesNoMore(stores: readonly Checkpoint[], earlier: readonly Checkpoint[]): boolean {
   const offsets = stores.filter(({ name }) => name !== theNote && valueIn(earlier, name) !== undefined)
