@@ -9,17 +9,17 @@
 export interface CommitHabit {
   /** The most repeats in a batch of one message. */
   readonly repeatsOfOne: number
-  /** The most repeats in a batch of several messages. */
+  /** The most repeats in a batch of several messages, of those that count. */
   readonly repeatsOfSeveral: number
-  /** How many batches of several messages the handler has got. */
+  /** The fewest messages that show the habit. Infinite once the handler has come to the end of such a batch. */
+  readonly probe: number
+  /** How many batches of several messages the handler has got since `probe` was set. */
   readonly tries: number
-  /** Whether it has come to the end of such a batch. */
-  readonly isShown: boolean
 }
 
-export const unknownHabit: CommitHabit = { repeatsOfOne: 0, repeatsOfSeveral: 0, tries: 0, isShown: false }
+export const unknownHabit: CommitHabit = { repeatsOfOne: 0, repeatsOfSeveral: 0, probe: 2, tries: 0 }
 
-/** A handler that leaves its loop in each batch never shows its habit, and must not stay at two messages. */
+/** A program that takes one batch in each term never shows its habit, and must not stay at two messages. */
 const maxTries = 3
 
 export function commitsPerMessage({ repeatsOfOne, repeatsOfSeveral }: CommitHabit): boolean {
@@ -29,8 +29,7 @@ export function commitsPerMessage({ repeatsOfOne, repeatsOfSeveral }: CommitHabi
 /** The most messages of the next batch. `isFitted` means that the library chooses the size, and not the user. */
 export function limitOf(habit: CommitHabit, isFitted: boolean): number {
   if (commitsPerMessage(habit)) return 1
-  // Two messages are the fewest that show the habit, and put only one at risk.
-  return isFitted && !habit.isShown && habit.tries < maxTries ? 2 : Number.POSITIVE_INFINITY
+  return isFitted && habit.tries < maxTries ? habit.probe : Infinity
 }
 
 /** The handler gets a batch of so many messages. */
@@ -46,12 +45,15 @@ export function habitAfterRepeat(
   hasRecords: boolean,
 ): CommitHabit {
   if (messages === 1) return { ...habit, repeatsOfOne: Math.max(habit.repeatsOfOne, repeats) }
-  // A sound handler may now and then commit again without records, so that counts only at first.
-  if (!hasRecords && habit.isShown) return habit
-  return { ...habit, repeatsOfSeveral: Math.max(habit.repeatsOfSeveral, repeats) }
+  const counted = { ...habit, repeatsOfSeveral: Math.max(habit.repeatsOfSeveral, repeats) }
+  if (hasRecords) return counted
+  // A sound handler may commit again without records. So those repeats count only at first, if each message has one.
+  if (habit.probe === Infinity || repeats < messages - 1 || repeats <= habit.repeatsOfOne) return habit
+  // One repeat may be a last commit for the whole batch, and three messages tell the two apart.
+  return repeats > 1 ? counted : { ...habit, probe: 3, tries: 0 }
 }
 
-/** The handler has asked for the next batch, after one of so many messages. */
+/** The handler has come to the end of a batch of so many messages. */
 export function habitAfterHandling(habit: CommitHabit, messages: number): CommitHabit {
-  return messages > 1 ? { ...habit, isShown: true } : habit
+  return messages >= habit.probe ? { ...habit, probe: Infinity } : habit
 }

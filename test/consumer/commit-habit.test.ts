@@ -22,15 +22,20 @@ test.each([
   ['1 2! 2!', 2, Infinity],
   ['1 2! 2! 2!', Infinity, Infinity],
   ['1 2r', 1, 1],
-  ['1 2e!', 1, 1],
+  ['1 2e', 3, Infinity],
+  ['1 2e 3e', Infinity, Infinity],
+  ['1 2e 3e!', 3, Infinity],
+  ['1 2e 3ee!', 1, 1],
+  ['1 2 3ee', Infinity, Infinity],
+  ['10eee', Infinity, Infinity],
   ['1 2r 1 1', 1, 1],
   ['1 2 32r', 1, 1],
   ['1 2 32ee', Infinity, Infinity],
   ['1e 2e', Infinity, Infinity],
   ['1e 2eee 1e', 1, 1],
   ['1 2 1e', Infinity, Infinity],
-  ['10e 1e', Infinity, Infinity],
-  ['10eee 1e', 1, 1],
+  ['3ee 1ee', Infinity, Infinity],
+  ['4eee 1e', 1, 1],
 ])('after %s, a fitted batch has at most %d messages, and any other %d', (batches, fitted, other) => {
   const habit = habitAfter(batches)
   expect([habits.limitOf(habit, true), habits.limitOf(habit, false)]).toEqual([fitted, other])

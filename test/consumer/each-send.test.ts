@@ -74,11 +74,12 @@ describe.each(Object.entries(perMessage))('a handler that %s', (_, handle) => {
     expect(played).toMatchObject({ lost: 0, doubled: 0, isSingled: true })
   })
 
-  test('loses only the second message of a batch of two, wherever two calls fail', async () => {
+  test('loses only within its first small batches, wherever two calls fail', async () => {
     const property = fc.asyncProperty(fc.uniqueArray(fc.integer({ min: 1, max: 12 }), { maxLength: 2 }), async (at) => {
       const { lost, doubled, sizes } = await play(handle, { total: 20, fails: (call) => at.includes(call) })
-      expect([doubled, Math.max(...sizes)]).toEqual([0, 2])
-      expect(lost).toBeLessThan(sizes.filter((size) => size === 2).length)
+      expect(doubled).toBe(0)
+      expect(Math.max(...sizes)).toBeLessThanOrEqual(3)
+      expect(lost).toBeLessThanOrEqual(at.length + 1)
     })
     await fc.assert(property, { numRuns: 8, examples: [[[3]], [[3, 5]]] })
   })
@@ -115,15 +116,23 @@ test.each<[string, Handler]>([
   expect(await play(handle, { total: 100 })).toMatchObject({ lost: 0, doubled: 0, sizes: [1, 2, 32, 65], warnings: [] })
 })
 
-test('a handler with maxMessages that always commits again pays one batch of one message', async () => {
+test('a handler that ends its first batch with a commit for the rest keeps its maxMessages', async () => {
   const played = await play(
-    recommitting(() => true),
+    recommitting(({ messages }) => messages.length === 10),
     { total: 41, maxMessages: 10 },
   )
-  expect(played).toMatchObject({ sizes: [10, 1, 10, 10, 10], warnings: [] })
+  expect(played).toMatchObject({ sizes: [10, 10, 10, 10, 1], warnings: [] })
 })
 
-test('a program that leaves its loop in each batch gets large batches after three of two messages', async () => {
+test('a handler that commits again after each batch of several pays one batch of three messages', async () => {
+  const { sizes, warnings } = await play(
+    recommitting(({ messages }) => messages.length > 1),
+    { total: 200 },
+  )
+  expect([sizes.slice(0, 3), sizes.length < 7, warnings]).toEqual([[1, 2, 3], true, []])
+})
+
+test('a program that leaves its loop in each batch gets growing batches', async () => {
   createTopics(1)
   write(0, numbers(1_000))
   const leadership = await clock.settle(watchedClient().client.acquire('r'))
@@ -133,7 +142,6 @@ test('a program that leaves its loop in each batch gets large batches after thre
     return undefined
   }
   const sizes = []
-  for (const _ of numbers(5)) sizes.push(await clock.settle(takeOne()))
-  expect(sizes.slice(0, 4)).toEqual([1, 2, 2, 2])
-  expect(sizes[4]).toBeGreaterThanOrEqual(32)
+  for (const _ of numbers(4)) sizes.push(await clock.settle(takeOne()))
+  expect(sizes).toEqual([1, 2, 32, 512])
 })
