@@ -11,6 +11,12 @@ export class SetCalls {
   readonly #running = new Map<string, number>()
   /** By set, until the next call for it. */
   readonly #problems = new Map<string, string>()
+  readonly #onChange: () => void
+
+  /** `onChange` is called when `problem` may have changed. */
+  constructor(onChange: () => void) {
+    this.#onChange = onChange
+  }
 
   get problem(): string | undefined {
     const [oldest] = this.#problems.values()
@@ -18,7 +24,7 @@ export class SetCalls {
   }
 
   async during(method: 'lead' | 'feed', set: string, call: () => Promise<void>): Promise<void> {
-    this.#problems.delete(set)
+    if (this.#problems.delete(set)) this.#onChange()
     this.#running.set(set, (this.#running.get(set) ?? 0) + 1)
     try {
       await call()
@@ -28,6 +34,7 @@ export class SetCalls {
         const problem = `${method}() has rejected for '${set}', so this process runs none of its shards; fix the cause, and call ${method}() again or restart the process. The cause: ${thrownMessage(error)}`
         this.#problems.set(set, problem)
         if (this.#problems.size > maxProblems) takeFirst(this.#problems)
+        this.#onChange()
       }
       throw error
     } finally {
@@ -37,8 +44,9 @@ export class SetCalls {
     }
   }
 
-  /** A process that leaves its fleet wants no set any more. */
+  /** A program that leaves its fleet wants no set any more. */
   forget(): void {
     this.#problems.clear()
+    this.#onChange()
   }
 }

@@ -4,7 +4,7 @@ import { Fleet, type Shard } from '../../../src/fleet/index.js'
 import { aborted } from '../../support/aborted.js'
 import { createTopics } from '../../support/input-topic.js'
 import { silentLogger } from '../../support/logger.js'
-import { clock, failure, newClient, useCluster } from '../../support/memory.js'
+import { clock, cluster, failure, newClient, useCluster } from '../../support/memory.js'
 import { copy } from './leaders.js'
 
 useCluster()
@@ -39,6 +39,24 @@ test.each<[string, (fleet: Fleet) => Promise<void>]>([
   expect(fleet.health().problem).toContain(`${method}() has rejected for 'in'`)
   await clock.settle(fleet.leave())
   expect(fleet.health().isHealthy).toBe(true)
+})
+
+test.each<[string, (fleet: Fleet) => Promise<void>]>([
+  ['is refused', (fleet) => fleet.lead('in', 0, copy)],
+  [
+    'may not join',
+    (fleet) => {
+      cluster.rule({ api: 'InitProducerId', times: 1e6 }, { do: 'answer', errorCode: 53 })
+      return fleet.lead('in', 2, copy)
+    },
+  ],
+])('the client and the fleet of a process whose only call %s are unhealthy', async (_, call) => {
+  const { client, fleet } = member()
+  await failure(call(fleet))
+  await clock.advance(60_000)
+  expect([client.health().fleets, fleet.health().isHealthy]).toEqual([[{ fleet: 'billing', isHealthy: false }], false])
+  await clock.settle(fleet.leave())
+  expect(client.health().fleets).toBeUndefined()
 })
 
 test('a second call for a running set, and a set that its signal has ended, are no problem', async () => {
