@@ -1,7 +1,7 @@
 /** Dead addresses at the head of the broker list, in virtual time. `dead-seeds.live.test.ts` has real sockets. */
 import { describe, expect, test } from 'vitest'
 import { silentLogger } from '../../support/logger.js'
-import { clock, durationOf, newClient, useCluster } from '../../support/memory.js'
+import { clock, durationOf, failure, freshCluster, newClient, useCluster } from '../../support/memory.js'
 import { type Dials, virtualKafka } from './virtual-sockets.js'
 
 useCluster({ brokers: 1 })
@@ -45,6 +45,19 @@ test('a slow connection is used once it opens, although a later dial has begun',
   void client.describe('role')
   await clock.advance(2_100)
   expect(apis).toContain('Metadata')
+})
+
+test('a slow first broker is used, although the second one refuses the password sooner', async () => {
+  freshCluster({ brokers: 2 })
+  const client = await clientWith({ hasSasl: true, refusing: 2 }, ({ nodeId }) => (nodeId === 1 ? 700 : 1))
+  expect(await clock.settle(client.prepareTopic())).toMatchObject({ topic: '__coordination_state' })
+})
+
+test('a wrong password behind a dead entry is reported within 2 s', async () => {
+  const client = await clientWith({ hasSasl: true, refusing: 1, dead: ['silent'] })
+  const startedAt = clock.monotonicNow()
+  expect(await failure(client.describe('role'))).toMatchObject({ code: 'UNAUTHORIZED' })
+  expect(clock.monotonicNow() - startedAt).toBeLessThan(2_000)
 })
 
 test('an outage of ten minutes leaves few sockets open, and closing ends them', async () => {

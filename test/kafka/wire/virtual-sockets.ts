@@ -33,19 +33,24 @@ const sasl = {
 export interface Dials {
   /** The entries at the head of the list. A `silent` one accepts connections, and an `unreachable` one does not. */
   readonly dead?: readonly ('silent' | 'unreachable' | 'refused')[]
+  /** The broker that refuses the password. */
+  readonly refusing?: number
   readonly onDial?: (port: number, socket: Socket) => void
   readonly hasSasl?: boolean
   /** The time of the TCP and TLS handshakes. */
   readonly connectMs?: number
 }
 
-export function virtualKafka(delayOf: Delay, { hasSasl = false, connectMs = 1, dead = [], onDial }: Dials = {}): Kafka {
+export function virtualKafka(
+  delayOf: Delay,
+  { hasSasl = false, connectMs = 1, dead = [], refusing, onDial }: Dials = {},
+): Kafka {
   const brokers = [...dead.map((host) => `${host}:1`), ...cluster.nodes.map(({ id }) => `broker:${id}`)]
   return kafkaAt(brokers, {
     connectionTimeout: 10_000,
     ...(hasSasl && { sasl }),
     socketFactory: ({ host, port, onConnect }) => {
-      const socket = socketTo(port, host === 'broker' ? delayOf : () => Number.POSITIVE_INFINITY)
+      const socket = socketTo(port, host === 'broker' ? delayOf : () => Number.POSITIVE_INFINITY, port === refusing)
       if (host === 'refused') clock.setTimer(1, () => socket.destroy(new Error('connect ECONNREFUSED')))
       else if (host !== 'unreachable') clock.setTimer(connectMs, onConnect)
       onDial?.(port, socket)
@@ -54,13 +59,13 @@ export function virtualKafka(delayOf: Delay, { hasSasl = false, connectMs = 1, d
   })
 }
 
-function socketTo(nodeId: number, delayOf: Delay): Socket {
+function socketTo(nodeId: number, delayOf: Delay, refusesLogIn: boolean): Socket {
   const frames = new FrameSplitter()
   let served = Promise.resolve()
   const serve = async (frame: Buffer): Promise<void> => {
     const ms = delayOf({ nodeId, api: apiName(frame.readInt16BE(0)) })
     await (Number.isFinite(ms) ? sleep(clock, ms) : new Promise(() => {}))
-    const body = greetingOf(frame)
+    const body = greetingOf(frame, refusesLogIn)
     if (body === undefined) broker.push(framed(frame))
     else client.push(framed(Buffer.concat([frame.subarray(4, 8), body])))
   }
@@ -89,9 +94,9 @@ function socketTo(nodeId: number, delayOf: Delay): Socket {
 }
 
 /** The responses of a dial. The dev broker has no SASL. */
-function greetingOf(frame: Buffer): Buffer | undefined {
+function greetingOf(frame: Buffer, refusesLogIn: boolean): Buffer | undefined {
   const [apiKey, version] = [frame.readInt16BE(0), frame.readInt16BE(2)]
-  if (apiKey === saslAuthenticate) return logInResponse()
+  if (apiKey === saslAuthenticate) return logInResponse(refusesLogIn ? 'Invalid password' : undefined)
   if (apiKey === saslHandshake) return new WireWriter().int16(0).int32(1).string('TWO-STEPS').toBuffer()
   if (apiName(apiKey) !== 'ApiVersions' || version > 2) return undefined
   const ranges = servedApis.map((api) => [api.apiKey, api.minVersion, api.maxVersion] as const)
