@@ -21,6 +21,7 @@ export const exitCodes = {
   warnings: 10,
   errors: 11,
   alreadyRun: 12,
+  notDone: 13,
   notExecutable: 126,
   notFound: 127,
 } as const

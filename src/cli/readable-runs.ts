@@ -1,12 +1,25 @@
-/** The runs of a role for `describe` and the console, which must work without the notes topic. */
+/** The runs of roles for `describe`, `roles` and the console, which must work without the notes topic. */
 
 import { isCoordinationError } from '../base/errors.js'
-import type { CoordinationClient, PastRun } from '../index.js'
+import { allRuns, internalsOf } from '../client/internals.js'
+import type { AskOptions, CoordinationClient, LeadershipStatus, PastRun } from '../index.js'
 import { inShellWords } from './output/shell-words.js'
 
 export interface ReadableRuns {
   readonly runs: readonly PastRun[]
   readonly problem?: string
+}
+
+/** The runs of each role that has some, newest first. `statusOf` gives the roles as they were last listed. */
+export function runsOfAll(
+  client: CoordinationClient,
+  statusOf: (role: string) => LeadershipStatus | undefined,
+  options: AskOptions,
+): Promise<ReadonlyMap<string, readonly PastRun[]>> {
+  const { ask, services } = internalsOf(client)
+  return ask(options, 'The list of runs', (deadline) =>
+    allRuns(services, deadline, statusOf, (role) => client.runs(role, { ...options, signal: deadline.signal })),
+  )
 }
 
 export async function readableRuns(client: CoordinationClient, role: string, timeoutMs: number): Promise<ReadableRuns> {

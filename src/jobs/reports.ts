@@ -2,14 +2,19 @@
 import { dateOf } from '../base/runtime.js'
 import { shellWord } from '../base/shell-word.js'
 import { thrownText } from '../base/thrown.js'
+import type { RunRequest } from '../format/notes/orders.js'
 import type { RunRow } from '../format/notes/rows.js'
 import type { Term } from '../roles/term/term.js'
 import type { Attempt } from './attempt.js'
 import type { Schedule } from './next-step.js'
+import { repeatIdOf } from './orders.js'
 import type { ScheduleChange } from './plan.js'
 import { countedAttempts, defaultLimit, restOfPause } from './repeats.js'
 
 const interruptionAdvice = 'Check whether the job crashes the process or blocks the event loop, as execSync does'
+
+const blockCause =
+  'its process blocked the event loop until the lease had expired. Replace synchronous calls such as execSync, or raise leaseMs'
 
 const iso = (at: number): string => dateOf(at).toISOString()
 
@@ -17,19 +22,19 @@ export function nameOf(role: string, { dueAt }: RunRow): string {
   return `The run of '${role}' that was due at ${iso(dueAt)}`
 }
 
-/** The command for a run by hand. A name that begins with a dash would pass for a flag. */
-function triggerCommand(role: string, flags = ''): string {
+/** The command for an order. A name that begins with a dash would pass for a flag. */
+function orderCommand(verb: 'trigger' | 'resume', role: string, flags = ''): string {
   const name = shellWord(role)
-  return role.startsWith('-') ? `mandate trigger${flags} -- ${name}` : `mandate trigger ${name}${flags}`
+  return role.startsWith('-') ? `mandate ${verb}${flags} -- ${name}` : `mandate ${verb} ${name}${flags}`
 }
 
-/** The id names the failed attempt, as in the console, so the command makes one run however often it is pasted. */
-const rerunAdvice = (role: string, { dueAt, beganAt = dueAt }: RunRow): string =>
-  `Then repeat the run with \`${triggerCommand(role, ` --due ${iso(dueAt)} --id repeat-${beganAt}`)}\``
+const rerunAdvice = (role: string, run: RunRow): string =>
+  `Then repeat the run with \`${orderCommand('trigger', role, ` --due ${iso(run.dueAt)} --id ${repeatIdOf(run)}`)}\``
 
 export function failureReport(term: Term, { ending, error }: Attempt, end: RunRow, schedule: Schedule): string {
   const how = end.outcome === 'failed' ? 'failed' : 'was interrupted'
-  return `${nameOf(term.role, end)} ${how}: ${thrownText(error)}. ${sequelOf(term, ending, end, schedule)}`
+  const cause = ending === 'stalled' && term.wasBlocked ? blockCause : thrownText(error)
+  return `${nameOf(term.role, end)} ${how}: ${cause}. ${sequelOf(term, ending, end, schedule)}`
 }
 
 function sequelOf(term: Term, ending: Attempt['ending'], end: RunRow, schedule: Schedule): string {
@@ -56,7 +61,7 @@ function whyOver({ outcome, attempt, stalls = 0 }: RunRow, maxAttempts: number |
   if (maxAttempts !== undefined)
     return `attempt ${attempt} was interrupted, and maxAttempts is ${maxAttempts}. The schedule continues. ${interruptionAdvice}`
   if (stalls >= defaultLimit)
-    return `errors of Kafka have interrupted ${stalls} attempts. The schedule continues. Check the topics that the job uses`
+    return `errors of Kafka or a blocked event loop have interrupted ${stalls} attempts. The schedule continues. Check the topics that the job uses, and its synchronous calls`
   return `its leader has crashed in ${defaultLimit} attempts or more. The schedule continues. Find out what ends the process, such as a lack of memory. The cause can be any job or other code of that process`
 }
 
@@ -64,7 +69,15 @@ export function repeatReport(role: string, again: RunRow): string {
   return `${nameOf(role, again)} begins attempt ${again.attempt}, because its leader crashed or lost the role. An outage of Kafka can cause that, and so can the job. ${interruptionAdvice}. Raise leaseMs for a job that must block, or limit the attempts with maxAttempts`
 }
 
+export function pauseReport(role: string, pausedAt: number): string {
+  return `The job '${role}' is paused since ${iso(pausedAt)}, so its due times are skipped. To end the pause, run \`${orderCommand('resume', role)}\``
+}
+
+export function lapseReport(role: string, { id, orderedAt }: RunRequest): string {
+  return `The request ${JSON.stringify(id)} for a run of '${role}' has lapsed, because no leader began it within 24 hours of ${iso(orderedAt)}. If the run is still wanted, trigger it again`
+}
+
 /** The dropped due time may lie ahead, so the advice is an extra run. */
 export function changeReport(role: string, cron: string, { awaited }: ScheduleChange, first: number): string {
-  return `The schedule of '${role}' has changed to '${cron}', so nothing runs for ${iso(awaited)}, and the next due time is ${iso(first)}. If the job cannot wait, run \`${triggerCommand(role)}\``
+  return `The schedule of '${role}' has changed to '${cron}', so nothing runs for ${iso(awaited)}, and the next due time is ${iso(first)}. If the job cannot wait, run \`${orderCommand('trigger', role)}\``
 }

@@ -4,13 +4,16 @@
  */
 import { isCoordinationError } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
-import type { AskOptions, PastRun } from '../../index.js'
+import type { AskOptions, LeadershipStatus, PastRun } from '../../index.js'
 import { jobFindingOf } from './findings.js'
 import type { ConsoleClient } from './observer.js'
 import type { RoleRegistry } from './role-registry.js'
 
 /** The runs of each role that has some, newest first. */
-export type RecordedRuns = (options: AskOptions) => Promise<ReadonlyMap<string, readonly PastRun[]>>
+export type RecordedRuns = (
+  options: AskOptions,
+  statusOf: (role: string) => LeadershipStatus | undefined,
+) => Promise<ReadonlyMap<string, readonly PastRun[]>>
 
 export interface JobRuns {
   /** Never rejects. If the runs cannot be read, the known ones stay. */
@@ -38,7 +41,7 @@ export function jobRuns(
     if (recordedRuns === undefined || runtime.monotonicNow() - refusedAt < askAfterRefusalMs) return
     const before = known
     try {
-      known = await recordedRuns(options)
+      known = await recordedRuns(options, (role) => registry.view(role)?.status)
     } catch (error) {
       if (isCoordinationError(error, 'UNAUTHORIZED')) refusedAt = runtime.monotonicNow()
       return

@@ -1,10 +1,10 @@
 /** Everything that the console reads through one client, and the sign that this client is of no further use. */
 import { type Runtime, sleep } from '../../base/runtime.js'
-import { type ClientInternals, type CoordinationLog, internalsOf, recordedRuns } from '../../client/internals.js'
+import { type ClientInternals, type CoordinationLog, internalsOf } from '../../client/internals.js'
 import { Fleet } from '../../fleet/index.js'
 import { durableFleets } from '../../fleet/observe/durable-fleets.js'
 import type { CoordinationClient } from '../../index.js'
-import { type ReadableRuns, readableRuns } from '../readable-runs.js'
+import { type ReadableRuns, readableRuns, runsOfAll } from '../readable-runs.js'
 import type { DurableFleets, FleetOf } from './fleet-registry.js'
 import type { RecordedRuns } from './job-runs.js'
 import type { ConsoleClient } from './observer.js'
@@ -36,8 +36,7 @@ export function sourceOf(client: CoordinationClient): ConsoleSource {
     fleetOf: (name) => new Fleet({ client, name }),
     durableFleets: (options) => durableFleets(internals, options),
     runsOf: (role) => readableRuns(client, role, longestReadMs),
-    recordedRuns: (options) =>
-      internals.ask(options, 'The list of runs', (deadline) => recordedRuns(internals.services, deadline)),
+    recordedRuns: (options, statusOf) => runsOfAll(client, statusOf, options),
     termLog: termsByPartition(internals),
   }
 }

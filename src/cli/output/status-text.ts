@@ -20,9 +20,20 @@ export function localTime(ms: number): string {
   return Number.isNaN(dateOf(ms + offsetMs).getTime()) ? `${ms} ms since 1970` : isoTime(ms, offsetMs)
 }
 
-export function rolesTable(statuses: readonly LeadershipStatus[]): string {
+/** `jobOf` adds a column. */
+export function rolesTable(statuses: readonly LeadershipStatus[], jobOf?: (role: string) => string): string {
   return tableText({
-    columns: ['ROLE', 'STATE', 'HOLDER', 'TOKEN', 'TERM', 'LEASE LEFT', 'STANDBYS', 'TERM BEGAN'],
+    columns: [
+      'ROLE',
+      'STATE',
+      'HOLDER',
+      'TOKEN',
+      'TERM',
+      'LEASE LEFT',
+      'STANDBYS',
+      'TERM BEGAN',
+      ...(jobOf ? ['JOB'] : []),
+    ],
     rows: statuses.map((status) => [
       status.role,
       stateOf(status),
@@ -32,6 +43,7 @@ export function rolesTable(statuses: readonly LeadershipStatus[]): string {
       leaseLeft(status),
       `${status.roster.length}${isUnconfirmed(status) ? ' unconfirmed' : ''}`,
       beganText(status),
+      ...(jobOf ? [jobOf(status.role)] : []),
     ]),
   })
 }
