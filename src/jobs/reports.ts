@@ -41,8 +41,11 @@ function sequelOf(term: Term, ending: Attempt['ending'], end: RunRow, schedule: 
   if (end.retryAt !== undefined) return `Attempt ${end.attempt + 1} follows in ${restOfPause(end, 0) / 1_000} s`
   // After a block the lease can be over, although no timer has aborted the signal yet.
   const isOver = term.leaseRestMs <= 0 || term.ended !== undefined
-  if (isOver && schedule.interrupted === 'run' && countedAttempts(end) !== schedule.maxAttempts)
-    return `${term.leaseRestMs <= 0 ? 'Its lease had expired' : 'Its term had ended'}, so another leader may run it again`
+  if (isOver && schedule.interrupted === 'run' && countedAttempts(end) !== schedule.maxAttempts) {
+    const last =
+      ending === 'stalled' ? `. Otherwise it is not retried. Fix the cause. ${rerunAdvice(term.role, end)}` : ''
+    return `${term.leaseRestMs <= 0 ? 'Its lease had expired' : 'Its term had ended'}, so another leader may run it again${last}`
+  }
   const advice = schedule.retries
     ? '. Retries end at the next due time, and at maxAttempts, or else after 5 failures'
     : ". To retry such runs, set onError: 'retry'"

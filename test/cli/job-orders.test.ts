@@ -124,7 +124,113 @@ describe('--due', () => {
   })
 })
 
+describe('roles', () => {
+  /** Five jobs and a plain role, a day after the first runs. */
+  async function startJobs(): Promise<void> {
+    const client = newClient({ logger: silentLogger, leaseMs: 600_000 })
+    const works = { sound: () => undefined, fails: failsFirst, hangs: () => pause(9 * day), paused: () => undefined }
+    for (const [role, work] of Object.entries(works)) void client.schedule(role, '0,5 3 * * *', async () => work(1))
+    void client.acquire('plain')
+    const link = cluster.link()
+    void newClient({ kafka: link, logger: silentLogger }).schedule('dead', '0,5 3 * * *', () => pause(day))
+    await clock.advance(10_000)
+    link.cut()
+    await mandate('pause', 'paused')
+    await clock.advance(6 * 60_000)
+  }
+
+  test('points to the jobs that fail, hang or are paused', async () => {
+    await startJobs()
+    const { code, stdout } = await mandate('roles', '-o', 'table')
+    const [table = '', troubled = ''] = stdout.split('These jobs need a look')
+    const cells = [...table.matchAll(/^(\w+) .* (\S+) *$/gm)].map(([, role, cell]) => `${role} ${cell}`)
+    expect([code, printed]).toEqual([0, []])
+    expect(cells.sort()).toEqual([
+      'ROLE JOB',
+      'dead interrupted',
+      'fails failing',
+      'hangs overdue',
+      'paused paused',
+      'plain -',
+      'sound done',
+    ])
+    expect(troubled.match(/^[a-z]+/gm)).toEqual(['fails', 'hangs', 'paused'])
+    expect(troubled).toContain('failed: TypeError')
+  })
+
+  test('gives the same as optional fields of JSON', async () => {
+    await startJobs()
+    const { roles } = (await mandate('roles', '-o', 'json')).json()
+    expect((roles as { role: string }[]).sort((one, other) => one.role.localeCompare(other.role))).toMatchObject([
+      { role: 'dead', lastRun: { outcome: 'interrupted' } },
+      { jobStates: ['failing'], lastRun: { outcome: 'failed' }, nextRun: { dueAt: night + day } },
+      { jobStates: ['overdue'], lastRun: { outcome: 'running', isOverdue: true } },
+      { jobStates: ['paused'], lastRun: { outcome: 'done' }, nextRun: { paused: 'confirmed' } },
+      expect.not.objectContaining({ jobStates: expect.anything() }),
+      { jobStates: [] },
+    ])
+  })
+
+  test('names a failed job whose last process has stopped', async () => {
+    await clock.settle((await replica(failsFirst)).client.close())
+    expect((await mandate('roles', '-o', 'table')).stdout).toMatch(/^job +failing/m)
+  })
+
+  test.each([29, 5])('lists the roles with one remark if the notes give error %i', async (errorCode) => {
+    await startJobs()
+    const when = ({ request }: { request: unknown }) =>
+      /_notes/.test(JSON.stringify(Object(request).topics ?? '', (_, value) => (typeof value === 'bigint' ? 0 : value)))
+    cluster.rule({ api: 'Metadata', when, times: 1e6 }, { do: 'answer', errorCode })
+    const startedAt = clock.monotonicNow()
+    const { code, json } = await mandate('roles', '-o', 'json')
+    expect([code, printed, Object(json().roles).length]).toEqual([0, [expect.stringContaining('states of jobs')], 6])
+    expect(clock.monotonicNow() - startedAt).toBeLessThan(4_000)
+  })
+})
+
+test.each([
+  ['jobs', 'roles'],
+  ['list', 'roles'],
+  ['status', 'describe'],
+  ['runs', 'describe'],
+  ['get', 'describe'],
+  ['retry', 'trigger JOB --due failed'],
+])('the unknown command %s suggests %s', async (word, meant) => {
+  expect(await mandate(word, 'job')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(`mean mandate ${meant}`),
+  })
+})
+
 describe('trigger', () => {
+  test('--until end exits with 13 unless the run is done', async () => {
+    await replica((count) => pause(60_000).then(() => failsFirst(count <= 2 ? 1 : 0)))
+    await clock.advance(60_000)
+    const repeat = () => mandate('trigger', 'job', '--due', 'failed', '--until', 'end', '-o', 'table')
+    expect([await repeat(), await repeat(), await repeat()]).toMatchObject([
+      { code: 13, stdout: expect.stringContaining('Its outcome: failed, attempt 2') },
+      { code: 0, stdout: expect.stringContaining('Its outcome: done, attempt 3') },
+      { code: 12 },
+    ])
+  })
+
+  test('refuses a time in the wrong zone with 2, and names the nearest due time', async () => {
+    const { dues } = await replica(failsFirst)
+    await clock.advance(7_200_000)
+    const { code, stderr } = await mandate('trigger', 'job', '--due', '2027-01-01T03:00-01:00')
+    expect([code, dues, stderr]).toEqual([
+      2,
+      [night],
+      expect.stringContaining('nearest listed time is 2027-01-01T03:00'),
+    ])
+  })
+
+  test('shows a request that waits in describe', async () => {
+    await replica(() => pause(day))
+    expect(await mandate('trigger', 'job', '--id', 'x', '--wait-ms', '100')).toMatchObject({ code: 4 })
+    expect(await described()).toContain('a trigger waits for the leader (id x)')
+  })
+
   test('repeats the failed run once for one id, and then finds none', async () => {
     const { dues } = await replica(failsFirst)
     const first = await mandate('trigger', 'job', '--due', 'failed', '-o', 'json')
@@ -133,7 +239,9 @@ describe('trigger', () => {
     expect([first.code, first.json()]).toEqual([0, begun])
     expect(await mandate('trigger', 'job', '--due', 'failed', '--id', id, '-o', 'table')).toMatchObject({
       code: 0,
-      stdout: expect.stringContaining('has begun attempt 2 of its run for 2027-01-01T03:00:00Z'),
+      stdout: expect.stringMatching(
+        /^Nothing begins now.* attempt 2 of its run for 2027-01-01T03:00:00Z then. Its outcome: done/,
+      ),
     })
     expect(await described()).toContain(`done, attempt 2, by hand (id ${id})`)
     const last = await mandate('trigger', 'job', '--due', 'failed', '-o', 'json')

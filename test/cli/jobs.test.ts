@@ -27,6 +27,16 @@ function jobOf(command: (leadership: Leadership, count: number) => Promise<Comma
   return { client, execute, endRequested: stop.signal, stop, starts, warnings }
 }
 
+test('--cron announces no due time while the job is paused', async () => {
+  const first = jobOf()
+  runOnSchedule(first, 'job', '0 * * * *', {}).catch(() => undefined)
+  await clock.advance(1_000)
+  await clock.settle(first.client.pause('job'))
+  runOnSchedule(jobOf(), 'job', '0 * * * *', {}).catch(() => undefined)
+  await clock.advance(1_000)
+  expect(printed).toEqual([expect.stringContaining('is next due at'), '"job" is paused until mandate resume'])
+})
+
 describe('the flags of a job', () => {
   test.each<[JobFlags, string]>([
     [{ cron: '@daily', oncePer: hour }, '--cron cannot be combined with --once-per'],

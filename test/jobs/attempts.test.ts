@@ -1,4 +1,4 @@
-/** A job or a leader that blocks the event loop is reported, and `maxAttempts` ends the repetitions. */
+/** A job or a leader that blocks the event loop is reported, and its repeats end. */
 import { expect, test } from 'vitest'
 import { sleep } from '../../src/base/runtime.js'
 import type { ScheduleOptions } from '../../src/index.js'
@@ -16,9 +16,8 @@ function replica(warnings: string[] = [], options = {}) {
   return { ...started, said: (words: string) => warnings.filter((warning) => warning.includes(words)) }
 }
 
-function blockingJob(options: ScheduleOptions) {
+function blockingJob(options: ScheduleOptions, attempts: number[] = []) {
   const member = replica()
-  const attempts: number[] = []
   const job = async (_: unknown, { attempt }: { attempt: number }) => {
     attempts.push(attempt)
     member.process.compute(35_000)
@@ -28,19 +27,28 @@ function blockingJob(options: ScheduleOptions) {
   return { ...member, attempts }
 }
 
-test('a job that blocks runs again, with a warning from the third attempt on, at most once a minute', async () => {
+test('a job that blocks stalls, says so, and fails after five attempts', async () => {
   const { attempts, said } = blockingJob({})
-  await until(() => attempts.length === 2, 700_000)
-  expect(said('maxAttempts')).toEqual([])
-  await until(() => attempts.length === 6, 200_000)
-  expect(attempts).toEqual([1, 2, 3, 4, 5, 6])
-  expect(said('maxAttempts')).toEqual([3, 5].map((at) => expect.stringMatching(`'report'.*attempt ${at}.*event loop`)))
-  expect(said(blocked)).toHaveLength(3)
+  await until(() => attempts.length === 6, 1_300_000)
+  expect(attempts).toEqual([1, 2, 3, 4, 5, 1])
+  expect(said('until the lease had expired').map((text) => /follows in \d+ s|not retried/.exec(text)?.[0])).toEqual([
+    ...[10, 20, 40, 80].map((seconds) => `follows in ${seconds} s`),
+    'not retried',
+  ])
+  expect((await clock.settle(newClient().runs('report')))[2]).toMatchObject({ outcome: 'failed', attempt: 5 })
+})
+
+test.each([2, 3, 7])('a job that blocks each of %i replicas in turn fails too', async (replicas) => {
+  const attempts: number[] = []
+  for (let count = 0; count < replicas; count++) await clock.advance(100).then(() => blockingJob({}, attempts))
+  await until(() => attempts.lastIndexOf(1) > 0, 1_900_000)
+  expect(Math.max(...attempts)).toBeLessThanOrEqual(5 + replicas)
 })
 
 test.each([1, 3])('with maxAttempts of %i the run fails, and the schedule goes on', async (maxAttempts) => {
   const { attempts, said } = blockingJob({ maxAttempts })
-  await until(() => said('has failed').length === 1, 800_000)
+  await until(() => said('Then repeat the run').length === 1, 800_000)
+  await clock.advance(35_000)
   const runs = await clock.settle(newClient().runs('report'))
   expect(runs.map(({ outcome }) => outcome)).toEqual(['due', 'failed', ...Array(maxAttempts - 1).fill('interrupted')])
   expect(runs[1]?.attempt).toBe(maxAttempts)

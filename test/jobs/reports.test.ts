@@ -63,7 +63,7 @@ test.each<[string, object, Partial<RunRow>, Partial<Schedule>, string]>([
 test.each<[Partial<RunRow>, number | undefined, RegExp]>([
   [{ outcome: 'failed' }, 2, /no room for attempt 3\./],
   [{}, 2, /attempt 2 was interrupted, and maxAttempts is 2\..* blocks the event loop/],
-  [{ stalls: 5 }, undefined, /errors of Kafka have interrupted 5 attempts/],
+  [{ stalls: 5 }, undefined, /errors of Kafka or a blocked event loop have interrupted 5 attempts/],
   [{ stalls: 4 }, undefined, /crashed in 5 attempts/],
 ])('the report of a run that is given up names the cause (%#)', (row, maxAttempts, cause) => {
   const last = run(0, 'interrupted', { attempt: 2, beganAt: at(1), ...row })

@@ -470,6 +470,7 @@ export const minimumsOfOutages: Minimums = {
 }
 
 export const minimumsOfOperators: Minimums = {
+  'a command is typed again': 2_000,
   'called: client.pause': 700,
   'called: client.resume': 900,
   'called: client.trigger': 5_000,
@@ -516,6 +517,8 @@ export const minimumsOfOperators: Minimums = {
   'judged: a pause has withdrawn a request': 100,
   'judged: a pause over one due time': 90,
   'judged: a pause over several due times': 100,
+  'judged: `failed` has repeated no done run': 300,
+  'judged: a pasted command has repeated no done run': 300,
   'judged: a repeat has waited behind a requested run': 100,
   'judged: a request for a failed run': 300,
   'judged: a request for a named due time': 900,
@@ -527,6 +530,7 @@ export const minimumsOfOperators: Minimums = {
   'judged: a run has outlasted six deploys': 30,
   'judged: a run was given up after crashes': 30,
   'judged: a run was given up at maxAttempts': 30,
+  'judged: a wrong time is refused': 300,
   'judged: an id was repeated after a doubt': 100,
   'judged: an id was repeated after a success': 400,
   'pause: CLOSED': 50,

@@ -6,7 +6,7 @@ import { oneOf } from '../faults.js'
 import { role } from '../jobs/plan.js'
 import type { MemberLife } from '../member-life.js'
 import { haunt } from './mishaps.js'
-import type { Order, OrderCall, Stage } from './plan.js'
+import { isPasted, type Order, type OrderCall, type Stage } from './plan.js'
 
 export class Operators {
   readonly #stage: Stage
@@ -27,28 +27,51 @@ export class Operators {
     return this.#unsettled === 0
   }
 
-  /** Gives a random order. A request is often repeated: at once by a colleague, after a doubt, or after a success. */
+  /**
+   * Gives a random order. A request is often repeated: at once by a colleague, after a doubt, or after a success.
+   * People also type a command again, alone or in a pair, which gives it a new id.
+   */
   async giveAny(): Promise<void> {
     const { random, clock } = this.#stage.world
     const order =
       random() < (this.#hasPaused ? 0.5 : this.#stage.plan.pauseShare) ? this.#pauseOrResume() : this.#request()
     const waitMs = (): number => oneOf(this.#stage.world, [0, 2_000, 8_000, 8_000]) ?? 0
-    if (order.call === 'trigger' && random() < 0.15) void this.give(order, waitMs())
+    if (order.call === 'trigger' && random() < 0.15) void this.give(this.#typedAgain(order), waitMs())
     let outcome = await this.give(order, waitMs())
     while (order.call === 'trigger' && random() < (outcome === 'begun' ? 0.25 : 0.7)) {
       await sleep(clock, random() * 4_000)
       if (this.#stage.isCalm) return
-      outcome = await this.give(order, waitMs())
+      outcome = await this.give(this.#typedAgain(order), waitMs())
     }
   }
 
-  /** A request with a new id: for an extra run, the last failed one, or a due time that is recent or long past. */
+  /** The same request, or the same command without its id. The command of the log always has its id. */
+  #typedAgain(order: Order & { readonly call: 'trigger' }): Order {
+    if (isPasted(order) || this.#stage.world.random() < 0.6) return order
+    this.#stage.world.counts.note('a command is typed again')
+    return { ...order, id: `request ${++this.#requests}` }
+  }
+
+  /**
+   * The last command of the leaders' logs, or a request with a new id: for an extra run, the newest failure, a due time
+   * that is recent or long past, or a time at which the job was not due.
+   */
   #request(): Order {
-    const { world, plan, jobCalls } = this.#stage
+    const { world, plan, jobCalls, offered } = this.#stage
+    if (offered !== undefined && world.random() < 0.3) return offered
     const { periodMs } = plan
     // Each broker's clock has passed this due time.
     const passed = Math.floor((world.clock.wallNow() - 2_500) / periodMs) * periodMs
-    const dues = [undefined, undefined, 'failed', 'failed', passed, passed - 3_600_000, jobCalls.at(-1)?.dueAt] as const
+    const dues = [
+      undefined,
+      undefined,
+      'failed',
+      'failed',
+      passed,
+      passed - 3_600_000,
+      jobCalls.at(-1)?.dueAt,
+      passed - 1_000,
+    ] as const
     const due = oneOf(world, dues)
     this.#requests += 1
     return { call: 'trigger', id: `request ${this.#requests}`, due }
@@ -100,15 +123,21 @@ export class Operators {
       const isLawful =
         isCoordinationError(error, 'TRANSPORT') ||
         (isCoordinationError(error, 'CLOSED') && signal.aborted) ||
-        (isCoordinationError(error, 'CONFIG') && error.option === 'due' && this.#mayLieAhead(call))
+        (isCoordinationError(error, 'CONFIG') && error.option === 'due' && this.#mayBeRefused(call)) ||
+        (isCoordinationError(error, 'CONFIG') && error.option === 'id' && isPasted(order))
       if (!isLawful) world.history.violations.push(`${order.call} of ${call.operator} rejected: ${error}`)
       return codeOf(error)
     }
   }
 
-  /** Whether the slowest broker's clock had not passed the due time that a request names. */
-  #mayLieAhead({ order, from }: OrderCall): boolean {
+  /** Whether the time that a request names was never due, or the slowest broker's clock had not passed it. */
+  #mayBeRefused({ order, from }: OrderCall): boolean {
     const slowestMs = Math.min(...this.#stage.world.brokerClocks.aheadMs.values())
-    return order.call === 'trigger' && typeof order.due === 'number' && order.due >= from + slowestMs
+    if (order.call !== 'trigger' || typeof order.due !== 'number') return false
+    const { plan, jobCalls, world } = this.#stage
+    const isWrong =
+      order.due % plan.periodMs !== 0 && !jobCalls.some(({ dueAt, at }) => dueAt === order.due && at < from)
+    if (isWrong) world.counts.note('judged: a wrong time is refused')
+    return isWrong || order.due >= from + slowestMs
   }
 }

@@ -1,7 +1,7 @@
 /** What must hold of orders, judged from the raw log and from what operators were told. */
 import { clockSpreadMs } from '../jobs/plan.js'
 import type { Commit, JobLog, StoredOrder } from './log.js'
-import { dueTimeFrom, type OrderCall, type Stage } from './plan.js'
+import { dueTimeFrom, isPasted, type OrderCall, type Stage } from './plan.js'
 import { nameOf } from './run-checkers.js'
 
 /** The log's times are whole ms. */
@@ -12,6 +12,7 @@ export function orderViolationsOf(stage: Stage, log: JobLog): string[] {
     ...stage.orders.flatMap((call) => untrueRequest(stage, log, call)),
     ...unrequestedRuns(stage, log),
     ...lostRequests(stage, log),
+    ...unmeantRuns(stage, log),
     ...stage.orders.flatMap((call) => brokenPause(stage, log, call)),
     ...overlongStretches(log),
   ]
@@ -52,13 +53,49 @@ function unrequestedRuns({ orders }: Stage, { attempts }: JobLog): string[] {
     .map((attempt) => `${nameOf(attempt)} began, although each call with that id was refused`)
 }
 
+/** No done run is repeated unless its time was typed. `failed` reaches no older failure, and a wrong time no run. */
+function unmeantRuns({ world, plan }: Stage, { orders, attempts, skipped }: JobLog): string[] {
+  return orders.flatMap(({ call, request, offset }) => {
+    const order = call?.order
+    if (call === undefined || order?.call !== 'trigger' || request?.dueAt === undefined) return []
+    const { dueAt } = request
+    const first = attempts.find(({ triggerId }) => triggerId === order.id)
+    if (first === undefined || first.offset < offset) return []
+    const wrong = (why: string): string[] => [`'${order.id}' has begun ${nameOf(first)}, although ${why}`]
+    const before = attempts.filter((one) => one.at < call.from)
+    if (order.due === 'failed' || isPasted(order)) {
+      world.counts.note(`judged: ${isPasted(order) ? 'a pasted command' : '`failed`'} has repeated no done run`)
+      const last = attempts.findLast((one) => one.offset < first.offset && one.dueAt === dueAt)
+      if (last?.outcome === 'done') return wrong('that run was done')
+    }
+    if (order.due === 'failed') {
+      const newest = before.findLast(
+        ({ outcome, call: job }) =>
+          outcome === 'failed' && job?.end === 'thrown' && (job.endedAt ?? 0) < call.from - 1_000,
+      )
+      const meant = attempts.findLast((one) => one.offset < offset && one.dueAt === dueAt)
+      const isRecorded = before.some((one) => one.offset > (newest?.offset ?? 0n))
+      return newest && meant && isRecorded && meant.offset < newest.offset
+        ? wrong(`${nameOf(newest)} had failed later`)
+        : []
+    }
+    const scheduled = before.filter(({ triggerId }) => triggerId === undefined)
+    const isBetween = scheduled.some((one) => one.dueAt < dueAt) && scheduled.some((one) => one.dueAt > dueAt)
+    const isListed = [...attempts.filter((one) => one.offset < first.offset), ...skipped].some(
+      (one) => one.dueAt <= dueAt && dueAt <= ((one.outcome === 'skipped' ? one.lastDueAt : undefined) ?? one.dueAt),
+    )
+    const isWhole = attempts.length + skipped.length <= 32
+    return dueAt % plan.periodMs !== 0 && isBetween && isWhole && !isListed ? wrong('the job was not due then') : []
+  })
+}
+
 /** A stored request runs, unless a later pause withdraws it, or it asks for a failed run that was done meanwhile. */
 function lostRequests({ world }: Stage, { orders, attempts }: JobLog): string[] {
   return orders.flatMap(({ call, request }, index) => {
     const order = call?.order
     if (order?.call !== 'trigger' || attempts.some(({ triggerId }) => triggerId === order.id)) return []
     const isDone = attempts.some(({ dueAt, outcome }) => dueAt === request?.dueAt && outcome === 'done')
-    if (order.due === 'failed' && isDone) {
+    if ((order.due === 'failed' || isPasted(order)) && isDone) {
       world.counts.note('judged: a request needed no run')
       return []
     }
@@ -69,13 +106,17 @@ function lostRequests({ world }: Stage, { orders, attempts }: JobLog): string[] 
   })
 }
 
-/** A confirmation needs an acknowledgement of the call's own order. A pause then holds until `resume` has stored another. */
+/**
+ * A confirmation needs an acknowledgement of the call's own order, or of a later one of its kind. A pause then holds until
+ * `resume` has stored another.
+ */
 function brokenPause(stage: Stage, log: JobLog, call: OrderCall): string[] {
   const { order, told, operator } = call
   if (told?.result.outcome !== 'confirmed') return []
-  const own = log.orders.filter((stored) => stored.call === call)
-  const ack = log.acks.find(({ pauseId }) => pauseId !== undefined && pauseId === own[0]?.pause?.id)
-  const stored = own.findLast(({ offset }) => offset < (ack?.offset ?? 0n))
+  const since = log.orders.find((stored) => stored.call === call)?.offset ?? Infinity
+  const alike = log.orders.filter((stored) => stored.offset >= since && stored.call?.order.call === order.call)
+  const ack = log.acks.find(({ pauseId }) => pauseId !== undefined && alike.some(({ pause }) => pause?.id === pauseId))
+  const stored = alike.findLast(({ offset, pause }) => offset < (ack?.offset ?? 0n) && pause?.id === ack?.pauseId)
   if (ack === undefined || stored === undefined || ack.at > told.at + roundingMs)
     return [`${operator} was told that its ${order.call} is confirmed, but no leader had acknowledged it`]
   if (order.call === 'resume') return []

@@ -47,6 +47,11 @@ export type Order =
   | { readonly call: 'pause' | 'resume' }
   | { readonly call: 'trigger'; readonly id: string; readonly due: TriggerOptions['due'] }
 
+/** Whether the order is the command of a leader's log. Its time was not typed. */
+export function isPasted(order: Order): boolean {
+  return order.call === 'trigger' && order.id.startsWith('repeat-')
+}
+
 /** One call of an operator. Times are true wall times. It has no result if it rejected, or its process was killed. */
 export interface OrderCall {
   readonly order: Order
@@ -74,6 +79,8 @@ export interface Stage {
   readonly orders: OrderCall[]
   readonly jobCalls: JobCall[]
   isCalm: boolean
+  /** The command that a leader's log offers for the last attempt that has thrown. */
+  offered?: Order
   /** Is told each step of a leader's work on the job. */
   onLeaderStep?: ((step: string, life: MemberLife) => void) | undefined
 }

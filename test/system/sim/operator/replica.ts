@@ -59,6 +59,7 @@ async function work(stage: Stage, life: MemberLife, leadership: Leadership, call
     })
     if (process.random() < (plan.onError === 'retry' ? 0.5 : 0.25)) {
       call.end = 'thrown'
+      stage.offered = { call: 'trigger', id: `repeat-${Math.floor(call.at)}`, due: call.dueAt }
       throw new Error('the job has failed')
     }
   }
