@@ -14,7 +14,7 @@ export function isOverdue({ due, orders }: RoleRows, run: RunRow, now: number): 
   const { dueAt, beganAt = dueAt } = run
   const { pausedAt = Infinity, resumedAt = Infinity } = orders?.pause ?? {}
   // The stored due time stays behind during a pause.
-  if (due === undefined || now < due.dueAt || (pausedAt <= beganAt && beganAt <= resumedAt)) return false
+  if (due === undefined || now < due.dueAt || (pausedAt <= beganAt && beganAt < resumedAt)) return false
   // Only a first attempt by the schedule shows the time between two due times.
   const stepMs = run.triggerId === undefined && run.attempt === 1 ? due.dueAt - dueAt : Infinity
   return now - beganAt >= limit.ms || now >= dueAt + limit.dueTimes * stepMs

@@ -38,9 +38,11 @@ export function failureReport(term: Term, { ending, error }: Attempt, end: RunRo
 }
 
 function sequelOf(term: Term, ending: Attempt['ending'], end: RunRow, schedule: Schedule): string {
-  if (end.retryAt !== undefined) return `Attempt ${end.attempt + 1} follows in ${restOfPause(end, 0) / 1_000} s`
   // After a block the lease can be over, although no timer has aborted the signal yet.
   const isOver = term.leaseRestMs <= 0 || term.ended !== undefined
+  const sooner = isOver && ending === 'stalled' ? ', or at once on a standby' : ''
+  if (end.retryAt !== undefined)
+    return `Attempt ${end.attempt + 1} follows in ${restOfPause(end, 0) / 1_000} s${sooner}`
   if (isOver && schedule.interrupted === 'run' && countedAttempts(end) !== schedule.maxAttempts) {
     const last =
       ending === 'stalled' ? `. Otherwise it is not retried. Fix the cause. ${rerunAdvice(term.role, end)}` : ''

@@ -6,6 +6,7 @@ import { Registry } from 'prom-client'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { exitCodeOf } from '../../src/cli/exit-codes.js'
 import { dueTime } from '../../src/cli/flags.js'
+import { jobStatesOf } from '../../src/cli/job-states.js'
 import { dueText, runsBlock } from '../../src/cli/output/runs-text.js'
 import { inShellWords } from '../../src/cli/output/shell-words.js'
 import * as standardError from '../../src/cli/output/standard-error.js'
@@ -174,6 +175,15 @@ describe('roles', () => {
   test('names a failed job whose last process has stopped', async () => {
     await clock.settle((await replica(failsFirst)).client.close())
     expect((await mandate('roles', '-o', 'table')).stdout).toMatch(/^job +failing/m)
+    expect((await mandate('roles', '-o', 'json')).json().troubledJobs).toEqual([
+      { role: 'job', jobStates: ['failing'] },
+    ])
+  })
+
+  test('keeps a failure although an older due time is repeated with success', () => {
+    const run = (dueAt: number, outcome: string) => ({ dueAt, outcome }) as PastRun
+    expect(jobStatesOf([run(1, 'done'), run(2, 'failed')])).toEqual(['failing'])
+    expect(jobStatesOf([run(2, 'done'), run(2, 'failed')])).toEqual([])
   })
 
   test.each([29, 5])('lists the roles with one remark if the notes give error %i', async (errorCode) => {

@@ -105,6 +105,16 @@ describe("the log's command", () => {
 
 describe('a typed time', () => {
   test.each([
+    ['the present time', [1], () => clock.wallNow()],
+    ['the due time', [], () => at(1)],
+  ])("repeats a done run, although a script's id has the log's form with %s", async (_, bad, timeOf) => {
+    await morning(bad)
+    await inTurn({ due: 'failed' })
+    await clock.advance(1_000)
+    expect(await inTurn({ due: at(1), id: `repeat-${timeOf()}` })).toEqual(['begun'])
+  })
+
+  test.each([
     [at(2) + 5_000, '10:02'],
     [at(4) + hour, '10:04'],
   ])('is refused if the list shows that the job was not due at %i', async (due, nearest) => {

@@ -54,8 +54,12 @@ export async function describe(roles: readonly string[], flags: DescribeFlags & 
     const jobOf = jobs.size === 0 ? undefined : (role: string) => jobCell(jobs.get(role))
     const text = hasBlocks ? statuses.map(blockOf).join('\n') + vacantNote(statuses) : rolesTable(statuses, jobOf)
     const lines: readonly LeadershipStatus[] = statuses
+    // A job that nobody leads has no role in the list.
+    const troubledJobs = [...jobs]
+      .map(([role, runs]) => ({ role, jobStates: jobStatesOf(runs) }))
+      .filter(({ jobStates }) => jobStates.length > 0)
     output.print({
-      document: { roles: lines },
+      document: { roles: lines, ...(troubledJobs.length > 0 && { troubledJobs }) },
       lines,
       text: text + unprovenNote(statuses, waitMs) + troubledJobsBlock(jobs),
     })
