@@ -67,8 +67,8 @@ export interface ClientInternals {
   readonly leaseAges: LeaseAges
   /** Aborts with `CLOSED` once the closers have settled. */
   readonly closing: AbortSignal
-  /** Campaigns for the role until it is won. Throws as `CoordinationClient.acquire`. */
-  acquire(role: Role, signal: AbortSignal): Promise<Leadership>
+  /** Campaigns for a member's role until it is won. Throws as `CoordinationClient.acquire`. */
+  acquire(role: Role, signal: AbortSignal, exitNotice: boolean): Promise<Leadership>
   /** Runs a query within the caller's time, as `describe` does. `what` names the call in the error. */
   ask<T>(options: AskOptions, what: string, question: Question<T>): Promise<T>
   /** Lets `close` await `closer` before it resigns any role. Returns how to undo that. */

@@ -3,6 +3,7 @@
 import { badValueError } from '../base/config-errors.js'
 import { optionChecker } from '../base/option-checks.js'
 import {
+  aBoolean,
   aClient,
   aFunction,
   msFromZero,
@@ -92,6 +93,12 @@ export interface FleetOptions<State, Stored = never, Body = unknown> {
    * as 1. Default 1.
    */
   readonly weight?: number | undefined
+  /**
+   * Whether the other members take this one's shards and entities at once when its process throws or exits. It needs
+   * the client's option `exitNotice` too. Default false, because a deadly input can then end two processes within a
+   * second, and work that outlives its process can overlap its successor.
+   */
+  readonly exitNotice?: boolean | undefined
   /** Where this member runs, such as a zone, in at most 512 bytes. Shown to operators. Default none. */
   readonly location?: string | undefined
   /**
@@ -147,6 +154,7 @@ const checkOptions = optionChecker<FleetOptions<unknown>>('Fleet', {
   drainGraceMs: msFromZero,
   forgetAfterMs: msFromZero,
   weight: aWeight,
+  exitNotice: aBoolean,
   location: aLabel,
   version: aLabel,
   placement: oneOf('load', 'count', 'here', 'partition'),
@@ -163,6 +171,7 @@ export interface FleetSettings<State> {
   readonly idleMs: number
   readonly drainGraceMs: number
   readonly forgetAfterMs: number | undefined
+  readonly exitNotice: boolean
   readonly placement: Placement
   readonly hasStart: boolean
   readonly hasFinish: boolean
@@ -179,7 +188,10 @@ export function fleetSettingsOf<State, Stored, Body>(options: FleetOptions<State
   const { load, cost, maxBytesPerSecond = Number.POSITIVE_INFINITY, maxHandles = Number.POSITIVE_INFINITY } = options
   const { placement = options.durable?.receive === undefined ? 'load' : 'partition' } = options
   const fleet = parseFleetName(name)
-  const { memberId, topic } = internalsOf(client).services.settings
+  const { exitNotice = false } = options
+  const { memberId, topic, exitNotice: sendsNotices } = internalsOf(client).services.settings
+  if (exitNotice && !sendsNotices)
+    throw badValueError('exitNotice', true, "left out, unless you give the fleet's client exitNotice: true too")
   memberRole(fleet, memberId)
   const durable =
     options.durable === undefined ? undefined : durableSettingsOf(options.durable, placement === 'partition')
@@ -197,6 +209,7 @@ export function fleetSettingsOf<State, Stored, Body>(options: FleetOptions<State
     idleMs,
     drainGraceMs: options.drainGraceMs ?? 30_000,
     forgetAfterMs: options.forgetAfterMs,
+    exitNotice,
     placement,
     hasStart: start !== undefined,
     hasFinish: finish !== undefined,

@@ -41,7 +41,6 @@ const comparisons: readonly Headline[] = [
     rivals: allClients,
     floor,
   },
-  { measure: 'shard-throughput', title: 'Read, transform and write', better: 'higher', rivals: allClients },
   { measure: 'call-remote-one', title: 'One remote call', better: 'lower', rivals: callers },
   { measure: 'call-remote-all', title: 'CPU time per call, 256 in flight', better: 'lower', rivals: callers },
   { measure: 'durable-one', title: 'One update of an entity', better: 'lower', rivals: [postgresql] },
@@ -69,6 +68,18 @@ const reads: readonly Headline[] = [
   ),
 ]
 
+const copies: readonly Headline[] = [
+  { measure: 'shard-throughput', title: 'Copying a backlog', better: 'higher', rivals: allClients },
+  { measure: 'copy-distant', title: 'Copying a backlog, 5 ms of network', better: 'higher', rivals: allClients },
+  { measure: 'copy-distant-8', title: 'The same into eight partitions', better: 'higher', rivals: allClients },
+  {
+    measure: 'copy-distant-small',
+    title: 'Copying batches of 20, 5 ms of network',
+    better: 'higher',
+    rivals: allClients,
+  },
+]
+
 const java = ['Java client'] as const
 
 const services: readonly Headline[] = [
@@ -89,7 +100,19 @@ const services: readonly Headline[] = [
 
 const crashes: readonly Headline[] = [
   { measure: 'crash', title: 'Failover after an exception, 6 s leases', better: 'lower', rivals: stores.slice(0, 3) },
+  {
+    measure: 'crash-shard',
+    title: "A shard's failover after an exception",
+    better: 'lower',
+    rivals: [['consumer group', "kafkajs's consumer group"]],
+  },
 ]
 
 /** By the name of the page of results that has their figures. */
-export const headlines: Readonly<Record<string, readonly Headline[]>> = { comparisons, reads, crashes, services }
+export const headlines: Readonly<Record<string, readonly Headline[]>> = {
+  comparisons,
+  reads,
+  copies,
+  crashes,
+  services,
+}

@@ -14,7 +14,7 @@ import type { Bench, Subject, WarmCluster } from './measure.js'
 import { measures } from './measures.js'
 import { type Options, readOptions, usageOf } from './options.js'
 import { pathOfPage, runsOf, withTable } from './page.js'
-import { type Result, resultOf } from './result.js'
+import { joined, type Outcome, type Result, resultOf } from './result.js'
 import { buildRevision, currentCommit, type Revision } from './revision.js'
 import { runSubjects } from './runner.js'
 import { performancePage, summarised } from './summary.js'
@@ -137,7 +137,10 @@ async function* sideBySide(
           ? [row, { ...row, name: `${row.name}, ${older.commit}`, bench: { ...bench, library: older.folder } }]
           : [row],
       )
-    yield resultOf(measure, await runSubjects(measure, contestants, options.rounds ?? measure.rounds, signal))
+    const runs: (readonly Outcome[])[] = []
+    while (runs.length < Math.ceil((measure.processes ?? 1) / (bench.shrink ?? 1)))
+      runs.push(await runSubjects(measure, contestants, options.rounds ?? measure.rounds, signal))
+    yield resultOf(measure, runs.reduce(joined))
   }
 }
 

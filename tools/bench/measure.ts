@@ -17,6 +17,8 @@ export interface Measure {
   readonly better: 'lower' | 'higher'
   /** How many rounds each subject runs by default. */
   readonly rounds: number
+  /** How many fresh processes of each subject run those rounds, one after the other. V8 treats each differently. Default 1. */
+  readonly processes?: number
   /** Rounds before those, whose samples are dropped. They warm up each subject and its server alike. Default 0. */
   readonly warmUpRounds?: number
   /** Whether all subjects run at the same time. Only for figures that they cannot change for each other, such as counts. Default false. */

@@ -4,6 +4,7 @@ import { burstMeasures } from './burst/measures.js'
 import { callMeasures } from './calls/measures.js'
 import { codecMeasures } from './codecs.js'
 import { compressionMeasures } from './compression.js'
+import { copyMeasures } from './copies.js'
 import { recoveryMeasures } from './durable/recovery.js'
 import { updateMeasures } from './durable/updates.js'
 import { latencyMeasures } from './latency.js'
@@ -19,7 +20,6 @@ import { withRivals } from './rivals/rows.js'
 import { scaleMeasures } from './scale.js'
 import { copyDelay } from './services/copy-delay.js'
 import { rolesAtOnce } from './services/roles-at-once.js'
-import { shardThroughput } from './shard-throughput.js'
 import { writeMeasures } from './writes.js'
 
 export const measures: readonly Measure[] = [
@@ -38,7 +38,7 @@ export const measures: readonly Measure[] = [
   ...codecMeasures,
   copyDelay,
   rolesAtOnce,
-  shardThroughput,
+  ...copyMeasures,
   ...compressionMeasures,
   ...observingMeasures,
   ...ageMeasures,

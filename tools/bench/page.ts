@@ -11,6 +11,7 @@ import { jointTableOf } from './table.js'
 export const pageNames: readonly string[] = [
   'comparisons',
   'reads',
+  'copies',
   'crashes',
   'services',
   'roles',

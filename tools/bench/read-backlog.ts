@@ -149,7 +149,7 @@ function backlogMeasure(name: string, title: string, shape: Shape): Measure {
     ),
     { ...subject('mandate', mandate), usesLibrary: true },
   ]
-  return { name, title, unit: 'records/s', better: 'higher', warmUpRounds: 2, rounds: 5, subjects }
+  return { name, title, unit: 'records/s', better: 'higher', processes: 3, warmUpRounds: 2, rounds: 3, subjects }
 }
 
 async function largeBatches(bench: Bench): Promise<Filled> {

@@ -10,6 +10,15 @@ export type Outcome = { readonly subject: string } & (
   | { readonly failed: string }
 )
 
+/** The outcomes of two runs of the same subjects. A subject that is absent from one of them has no samples. */
+export function joined(first: readonly Outcome[], second: readonly Outcome[]): readonly Outcome[] {
+  return first.map((one, index) => {
+    const other = second[index] ?? one
+    if (!('samples' in one)) return one
+    return 'samples' in other ? { ...one, samples: [...one.samples, ...other.samples] } : other
+  })
+}
+
 /** One subject's figures, or why there are none. */
 export type Row = { readonly subject: string } & (
   | (Summary & {

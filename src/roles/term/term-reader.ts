@@ -27,6 +27,7 @@ export function termReader(term: Term): TermReader {
     writer: {
       name: role,
       riskAfter: (at) => Math.max(riskOfBlocksAfter(services, term.leaseMs, at), term.producer.transactRisks.after(at)),
+      transactionBytes: () => term.producer.transactionBytes,
       cutOff: term.cutOff,
       commits,
       positionsTopic() {

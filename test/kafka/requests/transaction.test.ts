@@ -139,6 +139,33 @@ describe('records and offsets', () => {
     expect(written.now().value).toEqual([[{ baseOffset: 100n, count: 2 }]])
   })
 
+  test('take three round trips with EndTxn, and no offset overtakes the partitions', async () => {
+    const { connection, transaction, runtime } = begin()
+    connection.next('AddPartitionsToTxn', (seen) => sleep(runtime, 10).then(() => addResponse(0)(seen)))
+    connection.next('AddOffsetsToTxn', { errorCode: 0 }).next('TxnOffsetCommit', offsetCommitResponse(0))
+    connection.next('Produce', produceResponse(0))
+    watched(transaction.write([entry], [offsets], deadline))
+    await runtime.advance(9)
+    expect(connection.order).toEqual(['AddPartitionsToTxn', 'AddOffsetsToTxn'])
+    await runtime.advance(1)
+    expect(connection.order.slice(2).toSorted()).toEqual(['Produce', 'TxnOffsetCommit'])
+  })
+
+  test.each([
+    ['refused', addResponse(29)],
+    ['never sent', unreachable],
+  ])('are not sent if the partitions were %s, and the added group is aborted', async (_, step) => {
+    const { connection, transaction, runtime } = begin()
+    connection.always('AddPartitionsToTxn', step).always('AddOffsetsToTxn', { errorCode: 0 })
+    connection.next('EndTxn', { errorCode: 0 })
+    const written = watched(transaction.write([entry], [offsets], { expiresAt: runtime.monotonicNow() + 300 }))
+    await runtime.advance(400)
+    expect(written.now().state).toBe('rejected')
+    await transaction.end(false, deadline)
+    expect(new Set(connection.order)).toEqual(new Set(['AddPartitionsToTxn', 'AddOffsetsToTxn', 'EndTxn']))
+    expect(connection.of('EndTxn')[0]?.request).toMatchObject({ committed: false })
+  })
+
   test('fail with one error that lists the refused records and the refused offsets of every group', async () => {
     const { connection, transaction, runtime } = begin()
     connection.next('AddPartitionsToTxn', addResponse(0)).always('AddOffsetsToTxn', { errorCode: 0 })

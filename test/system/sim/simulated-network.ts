@@ -36,6 +36,8 @@ export class SimulatedNetwork implements Network {
   readonly #counts: Counts
   readonly weather: NetworkWeather
   losesNotices = false
+  /** Set when the process has ended in the midst of its own code. */
+  carriesOnlyNotices = false
   readonly #silent = new Set<string>()
   #held: (() => void)[] = []
   /** Set while the responses of state topics are held back. */
@@ -89,7 +91,7 @@ export class SimulatedNetwork implements Network {
     }
     const { weather } = this
     const key = `${passage.direction} ${passage.nodeId}`
-    if (this.#silent.has(key)) {
+    if (this.#isSilent(key, passage)) {
       this.#held.push(() => this.carry(passage))
       return
     }
@@ -111,14 +113,14 @@ export class SimulatedNetwork implements Network {
     }
     this.#after(delayMs, () => {
       // What was on its way when the silence began is held up too.
-      if (this.#silent.has(key)) this.#held.push(() => passage.arrive())
+      if (this.#isSilent(key, passage)) this.#held.push(() => passage.arrive())
       else passage.arrive()
     })
   }
 
   dial(nodeId: number, connected: () => void, refused: () => void): void {
     const isSilent = this.#silent.has(`toBroker ${nodeId}`) || this.#silent.has(`toClient ${nodeId}`)
-    if (isSilent) {
+    if (isSilent || this.carriesOnlyNotices) {
       this.#held.push(() => this.dial(nodeId, connected, refused))
       return
     }
@@ -127,6 +129,10 @@ export class SimulatedNetwork implements Network {
 
   enter(event: () => void): void {
     this.#process.enter(event)
+  }
+
+  #isSilent(key: string, { direction, channel }: Passage): boolean {
+    return this.#silent.has(key) || (this.carriesOnlyNotices && direction === 'toBroker' && channel !== 'exit')
   }
 
   #latency(): number {

@@ -156,6 +156,16 @@ export const rivalMeasures: readonly Measure[] = [
     ),
   },
   {
+    name: 'crash-shard',
+    title: `From an uncaught exception in a member until the next one has its shard, ${leases}`,
+    unit: 'ms',
+    better: 'lower',
+    rounds: 1,
+    subjects: subjectsWith(['mandateShard', 'transactionalGroup'], (next, startLeader) =>
+      timesToReplace(next, startLeader, 'exception'),
+    ),
+  },
+  {
     name: 'crash-ways',
     title: 'From the end of a leader with exitNotice until the next one leads, leases of 30 s',
     unit: 'ms',

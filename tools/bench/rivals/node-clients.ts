@@ -41,7 +41,7 @@ export interface Confluent {
   ) => ConfluentClient & {
     initTransactions(timeoutMs: number, done: Done): void
     beginTransaction(done: Done): void
-    produce(topic: string, partition: null, value: Buffer | null): void
+    produce(topic: string, partition: number | null, value: Buffer | null): void
     sendOffsetsToTransaction(offsets: readonly object[], consumer: object, timeoutMs: number, done: Done): void
     commitTransaction(timeoutMs: number, done: Done): void
   }

@@ -3,7 +3,7 @@ import { pathToFileURL } from 'node:url'
 import { projectPath } from '../../../test/support/project-root.js'
 import { etcd, postgresql, redis, type ServerKind, zookeeper } from '../../../test/support/servers.js'
 import { openPlainGroup, openTransactionalGroup } from './consumer-group.js'
-import { openMandate } from './mandate.js'
+import { openMandate, openShards } from './mandate.js'
 import type { OpenRival } from './rival.js'
 
 export interface RivalKind {
@@ -26,6 +26,7 @@ function adapter(file: string): OpenRival {
 export type RivalName =
   | 'mandate'
   | 'mandateWithNotice'
+  | 'mandateShard'
   | 'etcd'
   | 'zookeeper'
   | 'postgresql'
@@ -37,6 +38,7 @@ export type RivalName =
 export const rivals: Readonly<Record<RivalName, RivalKind>> = {
   mandate: { name: 'mandate', open: openMandate },
   mandateWithNotice: { name: 'mandate with exitNotice', open: (options) => openMandate(options, true) },
+  mandateShard: { name: 'mandate, a shard with exitNotice', open: openShards },
   etcd: { name: 'etcd', server: etcd, open: adapter('etcd.mjs') },
   zookeeper: { name: 'ZooKeeper', server: zookeeper, open: adapter('zookeeper.mjs') },
   postgresql: { name: 'PostgreSQL', server: postgresql, open: adapter('postgresql.mjs') },

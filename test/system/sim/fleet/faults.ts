@@ -1,5 +1,6 @@
 /** What may happen to a fleet: each fault begins, and ends by itself, so that the world is whole afterwards. */
 import type { ArrivedRequest, Rule } from '../../../../src/testing/memory/fault-rules.js'
+import { endProcess } from './exits.js'
 import type { FleetLife } from './life.js'
 import { effectsTopic, fleetName, fleetPartition, fleetTopic, stateTopic } from './names.js'
 import type { FleetWorld } from './world.js'
@@ -44,8 +45,7 @@ const stopAtRequest: Fault = (world, ms) => {
 const kill: Fault = (world) => {
   const life = oneOf(world, world.living)
   if (life === undefined) return undefined
-  life.process.kill()
-  world.tell(`${life.name} is killed`)
+  endProcess(world, life)
   const { memberId } = life.client
   return () => world.bear(world.random() < 0.7 ? memberId : `m${world.lives.length + 1}`)
 }

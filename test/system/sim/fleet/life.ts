@@ -59,6 +59,10 @@ export class FleetLife {
   frozenMs = 0
   /** When the process's wall clock last jumped ahead, by the world's monotonic clock. */
   jumpedAt: number = Number.NEGATIVE_INFINITY
+  /** Its last `start` after a crash, with the time by its own monotonic clock. */
+  takeover: { readonly at: number; readonly signal: AbortSignal } | undefined
+  /** It has exited within a lease of that takeover. */
+  isBraked = false
   readonly #world: FleetWorld
   readonly #updater: Pick<Updater | Turns, 'update'>
   /** Entities whose `start` or `finish` runs. */
@@ -107,6 +111,7 @@ export class FleetLife {
         ? { ...durable, ...ofLifecycle, timeoutMs, concurrency: world.setting.concurrency }
         : undefined,
       idleMs: world.setting.idleMs,
+      exitNotice: world.setting.hasExits,
       placement: world.setting.placement,
       start: hasHooks ? (entity, last) => this.#alone(entity, () => this.#start(entity, last)) : undefined,
       finish: hasHooks ? (entity) => this.#alone(entity, () => this.#finish(entity)) : undefined,
@@ -245,7 +250,10 @@ export class FleetLife {
     this.#world.tell(`${this.name} starts ${entity} in term ${term} after ${JSON.stringify(last)}`)
     if (this.#world.isByPartition && last !== undefined) history.violations.push(`${entity} got a \`last\``)
     if (last?.note !== undefined) counts.note('start: with a note')
-    if (last?.isClean === false) counts.note('start: after a crash')
+    if (last?.isClean === false) {
+      counts.note('start: after a crash')
+      this.takeover = { at: this.process.monotonicNow(), signal: owned.signal }
+    }
     await this.#dawdle('start', owned)
     if (this.#happens(0.3)) void this.send(owned)
     // A timer that the user forgot to stop.

@@ -1,6 +1,7 @@
 /** The ways in which a user's function takes more than its share: of time, of the event loop, or of the member's life. */
 import { sleep } from '../../../../src/base/runtime.js'
 import { aborted } from '../../../support/aborted.js'
+import { endProcess } from './exits.js'
 import type { FleetLife } from './life.js'
 import type { FleetWorld } from './world.js'
 
@@ -75,9 +76,9 @@ export class Vices {
     const world = this.#world
     const { process, network, client, isRetired } = this.#life
     if (process.isDead) return
-    process.kill()
+    endProcess(world, this.#life)
     // The promises that are ready still run, and must reach no broker.
-    for (const { id } of world.cluster.nodes) network.silence('toBroker', id)
+    network.carriesOnlyNotices = true
     if (!isRetired) world.clock.setTimer(world.random() * 300, () => world.bear(client.memberId))
   }
 }

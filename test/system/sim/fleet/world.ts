@@ -24,6 +24,7 @@ import { Calling } from './calls/calling.js'
 import { ServingLife } from './calls/life.js'
 import type { Version } from './codecs.js'
 import { Denials } from './denials.js'
+import { judgeNotices } from './exits.js'
 import type { FleetHistory } from './history.js'
 import { Ledger } from './ledger.js'
 import { FleetLife } from './life.js'
@@ -81,6 +82,8 @@ export interface FleetSetting {
   readonly statePartitions: number
   /** The fleet has `start` and `finish`. */
   readonly hasHooks: boolean
+  /** Members set `exitNotice`, and a process exits where it would be killed. */
+  readonly hasExits: boolean
   /** The chance that a `finish` hangs, until `hangsEnd`. */
   readonly hangs?: number
   readonly cacheBytes?: number | undefined
@@ -333,6 +336,8 @@ export class FleetWorld {
       versions: pickDurable<readonly Version[]>(['plain'], ['old', 'new'], ['new', 'old', 'plain']),
       statePartitions: isDurable ? 2 : 0,
       hasHooks: true,
+      // Not drawn, so that the other seeds keep their stories.
+      hasExits: seed % 7 < 2,
       ...((kind === 'partition' || kind === 'messages') && byPartition(seed)),
       ...(kind === 'messages' && withMessages(seed)),
       ...(kind === 'lifecycle' && withLifecycles(seed)),
@@ -485,7 +490,7 @@ export class FleetWorld {
       weather: { ...weather },
     })
     const warn = (_fields: object, message: string): void => this.tell(`${process.name} warns: ${message}`)
-    const { leaseMs, requestTimeoutMs } = this.setting
+    const { leaseMs, requestTimeoutMs, hasExits: exitNotice } = this.setting
     const cluster = this.#observed(memberId, process, plantsOldData)
     const client = new CoordinationClient({
       kafka: {
@@ -493,7 +498,7 @@ export class FleetWorld {
       },
       runtime: process,
       logger: { debug: ignore, info: ignore, warn, error: warn },
-      ...{ memberId, leaseMs, requestTimeoutMs },
+      ...{ memberId, leaseMs, requestTimeoutMs, exitNotice },
     })
     return { client, process, network }
   }
@@ -531,6 +536,7 @@ export class FleetWorld {
         const { pollBytes: maxBytes } = this
         const isCut = maxBytes !== undefined && isPollOfState(request as ServedRequest)
         const asked = isCut ? (Object.assign({}, request, { maxBytes }) as typeof request) : request
+        judgeNotices(this, process, request as ServedRequest)
         const isLifecycle = this.kind === 'lifecycle'
         const takeOutcome = isLifecycle ? this.transactions.watch(request as ServedRequest) : undefined
         const sent = isLifecycle && plantsOldData ? withoutErasureOfTimers(asked) : asked

@@ -34,10 +34,10 @@ export class ServingLife extends FleetLife {
 
   async #keepTrying(): Promise<void> {
     const { client, process } = this
-    const { secret, idleMs } = this.world.setting
+    const { secret, idleMs, hasExits: exitNotice } = this.world.setting
     const address = secret && `http://${client.memberId}.invalid:7070`
     while (!this.isRetired) {
-      if (await this.serve({ client, address, secret, idleMs })) return
+      if (await this.serve({ client, address, secret, idleMs, exitNotice })) return
       await sleep(process, 200)
     }
   }
