@@ -71,10 +71,10 @@ const fetchBytesOf = ({ transactionRecords }: RivalSetup): number =>
   Math.max(1, Math.floor(transactionRecords / 1_000)) * 1024 * 1024
 
 /** Changes a byte of each value, and deals the records out to the output's partitions. */
-function transformed({ output: topic, outputPartitions }: Setup, messages: readonly Valued[]) {
+function transformed({ outputPartitions }: Setup, messages: readonly Valued[]) {
   return messages.map(({ value }, index) => {
     value?.writeInt8(1)
-    return { topic, value, partition: index % outputPartitions }
+    return { value, partition: index % outputPartitions }
   })
 }
 
@@ -237,12 +237,13 @@ function sourceOf(setup: RivalSetup): Source {
 }
 
 async function platformaticCopier(setup: RivalSetup): Promise<Copier> {
-  const { brokers, input, transactionalId, transactionRecords } = setup
+  const { brokers, input, output, transactionalId, transactionRecords } = setup
   const producer = platformaticProducer(brokers, transactionalId)
   const transact = async (consumer: object, batch: readonly Valued[]): Promise<void> => {
     const transaction = await producer.beginTransaction()
     await transaction.addConsumer(consumer)
-    const sending = inCalls(setup, transformed(setup, batch), (messages) => transaction.send({ messages }))
+    const all = transformed(setup, batch).map(({ value, partition }) => ({ topic: output, value, partition }))
+    const sending = inCalls(setup, all, (messages) => transaction.send({ messages }))
     await Promise.all([transaction.addOffset(batch.at(-1)), sending])
     await transaction.commit()
   }
