@@ -6,16 +6,14 @@
  */
 import type { LeadershipStatus } from '../../election/status.js'
 import type { PastRun } from '../../index.js'
+import { type JobState, jobStatesOf } from '../job-states.js'
 
 /**
  * - `expired`: the lease has expired and nobody took over.
  * - `nobody-leads`: members wait and the role is vacant, for longer than a hand-over takes.
  * - `superseded`: the broker takes another token for the newest than the one in the lease.
  * - `unreadable`: the lease cannot be decoded.
- * - `job-fails`: a run of the job has failed, and none has succeeded since.
- * - `job-interrupted`: the job's runs are cut off again and again, as when they crash their process.
- * - `job-paused`: an operator has paused the job, and its leader has confirmed that.
- * - `pause-unconfirmed`: a pause is ordered, but runs may still begin.
+ * - `job-overdue` to `trigger-waits`: the job has that `JobState`.
  * - `no-standby`: somebody leads and nobody waits.
  * - `authority-unknown`: neither log nor coordinator could tell whether the holder's token is the newest.
  * - `holder-waits`: the holder's name stands in the queue too.
@@ -26,10 +24,12 @@ export type RoleFindingCode =
   | 'nobody-leads'
   | 'superseded'
   | 'unreadable'
+  | 'job-overdue'
   | 'job-fails'
   | 'job-interrupted'
   | 'job-paused'
   | 'pause-unconfirmed'
+  | 'trigger-waits'
   | 'no-standby'
   | 'authority-unknown'
   | 'holder-waits'
@@ -47,21 +47,19 @@ export interface RoleFinding {
 const longestHandOverMs = 30_000
 /** The last epoch is 32767. */
 const lastEpochs = 30_000
-/** A rolling deploy may cut off a run on each of two replicas. */
-const maxCalmInterruptions = 2
 
-/**
- * The finding of a job with these runs, which are newest first. A paused job has no error, because no run would end it.
- */
-export function jobFindingOf(runs: readonly PastRun[]): RoleFinding | undefined {
-  const paused = runs[0]?.paused
-  if (paused === 'confirmed') return { code: 'job-paused', severity: 'info' }
-  const lastDone = runs.findIndex(({ outcome }) => outcome === 'done')
-  const since = (lastDone < 0 ? runs : runs.slice(0, lastDone)).map(({ outcome }) => outcome)
-  if (since.includes('failed')) return { code: 'job-fails', severity: 'error' }
-  const interruptions = since.filter((outcome) => outcome === 'interrupted').length
-  if (interruptions > maxCalmInterruptions) return { code: 'job-interrupted', severity: 'error' }
-  return paused && { code: 'pause-unconfirmed', severity: 'info' }
+const jobFindings: Readonly<Record<JobState, RoleFinding>> = {
+  overdue: { code: 'job-overdue', severity: 'error' },
+  failing: { code: 'job-fails', severity: 'error' },
+  interrupted: { code: 'job-interrupted', severity: 'error' },
+  paused: { code: 'job-paused', severity: 'info' },
+  'pause-unconfirmed': { code: 'pause-unconfirmed', severity: 'info' },
+  'trigger-waits': { code: 'trigger-waits', severity: 'info' },
+}
+
+/** The findings of a job with these runs, which are newest first. The worst finding comes first. */
+export function jobFindingsOf(runs: readonly PastRun[]): readonly RoleFinding[] {
+  return jobStatesOf(runs).map((state) => jobFindings[state])
 }
 
 export interface FindingContext {

@@ -1,11 +1,11 @@
 /**
- * Reads the runs of all jobs at each poll, and tells the registry which jobs fail or are paused. It keeps the runs,
- * so that they can be shown while Kafka is away.
+ * Reads the runs of all jobs at each poll, and tells the registry which jobs need a look. It keeps the runs, so that
+ * they can be shown while Kafka is away.
  */
 import { isCoordinationError } from '../../base/errors.js'
 import type { Runtime } from '../../base/runtime.js'
 import type { AskOptions, LeadershipStatus, PastRun } from '../../index.js'
-import { jobFindingOf } from './findings.js'
+import { jobFindingsOf } from './findings.js'
 import type { ConsoleClient } from './observer.js'
 import type { RoleRegistry } from './role-registry.js'
 
@@ -51,13 +51,13 @@ export function jobRuns(
   }
 
   async function judge(role: string, runs: readonly PastRun[]): Promise<void> {
-    const finding = jobFindingOf(runs)
+    const findings = jobFindingsOf(runs)
     // No list has a job that nobody leads between its runs, as under `runOncePer`.
-    if (finding !== undefined && registry.view(role) === undefined) {
+    if (findings.length > 0 && registry.view(role) === undefined) {
       const status = await client.describe(role, options).catch(() => undefined)
       if (status !== undefined && registry.view(role) === undefined) registry.putWatched(status)
     }
-    registry.putJobFinding(role, finding)
+    registry.putJobFindings(role, findings)
   }
 
   function refresh(): Promise<void> {

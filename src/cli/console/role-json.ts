@@ -18,7 +18,7 @@ export function roleJson(role: string, view: RoleView | undefined, fleets: Fleet
   const ofStatus = isExpired
     ? findingsOf({ ...status, state: 'expired' }, { wasAsked: false, unchangedMs: 0 })
     : view.findings
-  const findings = [...ofStatus, ...(view.jobFinding ? [view.jobFinding] : [])].sort(
+  const findings = [...ofStatus, ...(view.jobFindings ?? [])].sort(
     (a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity),
   )
   const { lease, leader: _, ...fields } = status.toJSON()

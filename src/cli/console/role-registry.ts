@@ -3,8 +3,8 @@
  * terms that were seen.
  *
  * The observer fills it. It keeps 100 terms a role. A role that is gone from the topic stays for an hour, because its
- * service may come back, and for as long as its job fails or is paused. One that `forget` has removed goes with the
- * next list.
+ * service may come back, and for as long as its job has a finding. One that `forget` has removed goes with the next
+ * list.
  */
 import type { Runtime } from '../../base/runtime.js'
 import type { PastTerm, TermEnding } from '../../election/history.js'
@@ -22,8 +22,8 @@ export interface RoleView {
   /** When the console last saw holder, state or term change, in ms since 1970; undefined if it saw no change. */
   readonly changedAt: number | undefined
   readonly findings: readonly RoleFinding[]
-  /** The problem or the pause that the role's runs show. */
-  readonly jobFinding?: RoleFinding | undefined
+  /** The findings in the role's runs. Undefined until a reading has one. */
+  readonly jobFindings?: readonly RoleFinding[]
   /** The cluster has not responded since the lease in `status` expired, so nobody can say who holds the role. */
   readonly isOutdated: boolean
   /** The starts of the recent terms by token, and the newest token that was read. Undefined until they are counted. */
@@ -114,7 +114,7 @@ export class RoleRegistry {
       const isGone = !listed.has(role) && watchedAt < askedAt && view.status.state === 'vacant'
       // A list leaves out a role that was given up, and so confirms that it is vacant.
       if (isGone && view.isOutdated) this.#put(view.status, true, watchedAt)
-      if (!isGone || view.jobFinding !== undefined) continue
+      if (!isGone || view.jobFindings?.length) continue
       if (!isRetired && now - unchangedSince < forgottenAfterMs) continue
       this.#dropped += 1
       this.#entries.delete(role)
@@ -130,16 +130,16 @@ export class RoleRegistry {
     if (before !== recent.starts.size) this.#changed(role)
   }
 
-  putJobFinding(role: string, jobFinding: RoleFinding | undefined): void {
+  putJobFindings(role: string, jobFindings: readonly RoleFinding[]): void {
     const entry = this.#entries.get(role)
-    if (entry === undefined || entry.view.jobFinding?.code === jobFinding?.code) return
-    entry.view = { ...entry.view, jobFinding }
+    if (entry === undefined || JSON.stringify(entry.view.jobFindings ?? []) === JSON.stringify(jobFindings)) return
+    entry.view = { ...entry.view, jobFindings }
     this.#changed(role)
   }
 
   /** Only `forget` removes all runs of a role. */
   runsRemoved(role: string): void {
-    this.putJobFinding(role, undefined)
+    this.putJobFindings(role, [])
     const entry = this.#entries.get(role)
     if (entry !== undefined) entry.isRetired = true
   }

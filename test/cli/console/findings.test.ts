@@ -1,6 +1,6 @@
 /** The findings of the console for each kind of problem, and none for healthy roles. */
 import { describe, expect, test } from 'vitest'
-import { findingsOf, jobFindingOf } from '../../../src/cli/console/findings.js'
+import { findingsOf, jobFindingsOf } from '../../../src/cli/console/findings.js'
 import type { PastRun } from '../../../src/index.js'
 import type { RoleFields } from './fake-client.js'
 import { statusOf } from './fake-client.js'
@@ -35,17 +35,17 @@ describe('the findings of a role', () => {
 })
 
 test.each([
-  ['confirmed', 'failed', { code: 'job-paused', severity: 'info' }],
-  ['unconfirmed', 'done', { code: 'pause-unconfirmed', severity: 'info' }],
-  ['unconfirmed', 'failed', { code: 'job-fails', severity: 'error' }],
-] as const)('a job whose pause is %s and whose last run is %s has %j', (paused, outcome, finding) => {
+  ['confirmed', 'done', ['job-paused info']],
+  ['confirmed', 'failed', ['job-fails error', 'job-paused info']],
+  ['unconfirmed', 'done', ['pause-unconfirmed info']],
+  ['unconfirmed', 'failed', ['job-fails error', 'pause-unconfirmed info']],
+] as const)('a job whose pause is %s and whose last run is %s has %j', (paused, outcome, wanted) => {
   const run = { dueAt: 0, attempt: 1 }
-  expect(
-    jobFindingOf([
-      { ...run, outcome: 'due', paused },
-      { ...run, outcome },
-    ]),
-  ).toEqual(finding)
+  const findings = jobFindingsOf([
+    { ...run, outcome: 'due', paused },
+    { ...run, outcome },
+  ])
+  expect(findings.map(({ code, severity }) => `${code} ${severity}`)).toEqual(wanted)
 })
 
 test.each<readonly [readonly PastRun['outcome'][], string | undefined]>([
@@ -56,5 +56,7 @@ test.each<readonly [readonly PastRun['outcome'][], string | undefined]>([
   [['running', 'interrupted', 'interrupted', 'done', 'interrupted'], undefined],
   [['running', 'interrupted', 'interrupted', 'interrupted'], 'job-interrupted'],
 ])('a job with the runs %j, newest first, has the finding %s', (outcomes, code) => {
-  expect(jobFindingOf(outcomes.map((outcome) => ({ dueAt: 0, attempt: 1, outcome })))?.code).toBe(code)
+  expect(jobFindingsOf(outcomes.map((outcome) => ({ dueAt: 0, attempt: 1, outcome }))).map((one) => one.code)).toEqual(
+    code ? [code] : [],
+  )
 })

@@ -22,6 +22,8 @@ const quotes = `" onfocus="document.title='owned'" autofocus x="`
 const phone: View = { width: 375, height: 800, isPhone: true }
 
 const text = (selector: string): string => `document.querySelector(${JSON.stringify(selector)})?.textContent`
+const texts = (selector: string): string =>
+  `[...document.querySelectorAll(${JSON.stringify(selector)})].map((one) => one.textContent)`
 const isLive = `${text('#connection')} === 'Live'`
 const rows = "document.querySelectorAll('#rows tr').length"
 const rowOf = (role: string): string =>
@@ -366,7 +368,8 @@ describeWithChromium('the page', () => {
     async (scheme) => {
       const client = new FakeClient()
       client.set('bill')
-      const runs = [{ dueAt: 6_000, attempt: 1, outcome: 'due', paused: 'confirmed', pausedAt: 5_500 }, ...failedRuns]
+      const paused = { dueAt: 7_000, attempt: 1, outcome: 'due', paused: 'confirmed', pausedAt: 6_500 }
+      const runs = [paused, { dueAt: 6_000, attempt: 1, outcome: 'done' }, ...failedRuns]
       const source = { runsOf: async () => ({ runs }), recordedRuns: async () => new Map([['bill', runs]]) }
       const page = await open(`${(await start(client, undefined, source)).url}?role=bill`, { scheme })
       await page.until(
@@ -483,6 +486,33 @@ describeWithChromium('the page', () => {
     await page.evaluate(`${rowOf('prod.lonely')}.remove(); history.back()`)
     await page.until("!document.getElementById('overview').hidden")
     expect(await page.evaluate('document.activeElement.id'), 'the link is gone').toBe('content')
+  })
+
+  test('names a job under each of its states, before "No standby", and ends no failure at a pause', async () => {
+    const client = new FakeClient()
+    for (const role of ['bill', 'mail', 'sync']) client.set(role, { roster: [] })
+    const due = { dueAt: 9_000, attempt: 1, outcome: 'due' }
+    const failed = { dueAt: 1_000, attempt: 1, outcome: 'failed' }
+    const jobs = new Map<string, readonly object[]>([['mail', [{ ...due, paused: 'confirmed', waitingId: 'x' }]]])
+    const page = await open((await start(client, undefined, { recordedRuns: async () => new Map(jobs) })).url)
+    await page.until(`${text('#findings')}.includes('Job is paused')`)
+    expect(await page.evaluate(texts('#findings :is(strong, a)'))).toEqual([
+      ...['Job is paused: ', 'mail', 'Trigger waits: ', 'mail'],
+      ...['No standby: ', 'bill', 'mail', 'sync'],
+    ])
+    jobs.set('bill', [due, failed])
+    await page.until(`${text('#announcer')}.startsWith('bill: a run of the job has failed')`)
+    jobs.set('bill', [{ ...due, paused: 'confirmed' }, failed])
+    jobs.set('sync', [due, { ...failed, outcome: 'running', isOverdue: true }])
+    expect(await page.until(`!${text('#announcer')}.startsWith('bill: a run') && ${text('#announcer')}`)).toBe(
+      'sync: a run of the job is overdue, and holds up later runs.',
+    )
+    expect(await page.evaluate(texts('#findings :is(strong, a)'))).toEqual([
+      ...['Job fails: ', 'bill', 'Run is overdue: ', 'sync', 'Job is paused: ', 'bill', 'mail'],
+      ...['Trigger waits: ', 'mail', 'No standby: ', 'mail'],
+    ])
+    expect(await page.evaluate(texts('#rows .state'))).toEqual(['failing', 'paused', 'overdue'])
+    if (process.env.SCREENSHOTS) await page.screenshot(`${process.env.SCREENSHOTS}/jobs.png`)
   })
 
   test('finds a role by each of its findings, also behind an error', async () => {

@@ -7,6 +7,8 @@ import { commandLine } from './commands.js'
  * @property {string} words What the finding says of one role.
  * @property {string} remedy
  * @property {string} [subcommand] What the remedy advises to run. It takes no operand.
+ * @property {string} [jobState] The state that the finding gives a role with a live lease.
+ * @property {true} [isOfJob] No other finding hides this one.
  * @property {true} [mayBeRetired] A role that nobody will lead again has this finding for good.
  */
 
@@ -36,31 +38,52 @@ const wordings = {
     remedy:
       'A running member takes over after one lease. If it recurs, find the other program that writes to the coordination topic, and stop it.',
   },
+  'job-overdue': {
+    title: 'Run is overdue',
+    words: 'a run of the job is overdue, and holds up later runs',
+    remedy: "If it hangs, restart the holder's process, and give the job a timeout.",
+    isOfJob: true,
+    jobState: 'overdue',
+  },
   'job-fails': {
     title: 'Job fails',
     words: 'a run of the job has failed, and none has succeeded since',
     remedy: "Its runs say why, and the service's log has the whole error. The next successful run ends this.",
+    isOfJob: true,
+    jobState: 'failing',
   },
   'job-interrupted': {
     title: 'Job is interrupted again and again',
     words: 'the runs of the job are interrupted again and again',
     remedy: "See in the service's log whether the job crashes its process, or loses the role or Kafka.",
+    isOfJob: true,
+    jobState: 'failing',
   },
   'job-unled': {
     title: 'Job did not succeed, and nobody leads it now',
     words: 'the last run of the job did not succeed, and nobody leads it now',
     remedy: "The service's log has the cause. The next successful run ends this.",
+    isOfJob: true,
     mayBeRetired: true,
   },
   'job-paused': {
     title: 'Job is paused',
     words: 'the job is paused',
     remedy: 'Its due times are skipped until it is resumed.',
+    isOfJob: true,
+    jobState: 'paused',
   },
   'pause-unconfirmed': {
     title: 'Pause is ordered, but not confirmed',
     words: 'a pause is ordered, but no leader has confirmed it',
     remedy: 'Runs may still begin. A leader confirms between two runs.',
+    isOfJob: true,
+  },
+  'trigger-waits': {
+    title: 'Trigger waits',
+    words: 'a trigger waits for the leader',
+    remedy: 'A leader begins it between two runs. It lapses after 24 hours.',
+    isOfJob: true,
   },
   'many-terms': {
     title: 'Leader changes often',

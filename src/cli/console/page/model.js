@@ -8,6 +8,7 @@
  * It changes no element of the page. Its listener does that.
  */
 import { setClusterWords } from './commands.js'
+import { wordingOf } from './findings.js'
 
 /**
  * @typedef {{ readonly code: string, readonly severity: 'error' | 'warning' | 'info' }} Finding
@@ -263,8 +264,7 @@ export function leaseLeft({ status, receivedAt }) {
 export function shownState({ state, authority, findings }) {
   if (state !== 'held' && state !== 'unproven') return state
   if (authority === 'superseded') return 'fenced'
-  if (findings.some(({ code }) => code === 'job-paused')) return 'paused'
-  return findings.some(({ code }) => code.startsWith('job-')) ? 'failing' : state
+  return findings.map(({ code }) => wordingOf(code).jobState).find(Boolean) ?? state
 }
 
 /** @param {RoleStatus} status */
@@ -287,17 +287,29 @@ export function allFindings(status) {
 }
 
 /**
- * The findings for banners, worst first. An error stands alone, because the role's work is then not done, and the other
- * findings are its effects or describe a past leader.
+ * The findings for banners, worst first. Those of a job are always among them. An error hides the others, because they
+ * are its effects or describe a past leader.
  * @param {RoleStatus} status
  * @returns {readonly Finding[]}
  */
 export function shownFindings(status) {
   const error = status.findings.find(({ severity }) => severity === 'error')
   // `forget` removes only a role that nobody leads, so only that banner has its command.
-  if (error?.code.startsWith('job-') && status.state === 'vacant' && status.roster.length === 0)
-    return [{ ...error, code: 'job-unled' }]
-  return error === undefined ? allFindings(status) : [error]
+  const isUnled = status.state === 'vacant' && status.roster.length === 0
+  return allFindings(status)
+    .filter((one) => error === undefined || one === error || wordingOf(one.code).isOfJob)
+    .map((one) => (isUnled && wordingOf(one.code).jobState === 'failing' ? { ...one, code: 'job-unled' } : one))
+    .sort((a, b) => rankOf(a) - rankOf(b))
+}
+
+/**
+ * Errors come first. A job that does not run as scheduled comes before a warning of what may happen.
+ * @param {Finding} finding
+ */
+export function rankOf({ code, severity }) {
+  if (severity === 'error') return 0
+  if (wordingOf(code).isOfJob) return 1
+  return severity === 'warning' ? 2 : 3
 }
 
 /**

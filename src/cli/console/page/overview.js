@@ -1,5 +1,6 @@
 /**
- * The table of roles, a banner for each kind of finding, and the filter. A role is named under its worst finding.
+ * The table of roles, a banner for each kind of finding, and the filter. A role is named under its worst finding, and
+ * under each finding of its job.
  *
  * A row is made once and updated when its role changes. The remaining lease is updated each second for the visible rows
  * alone, so that a thousand roles cost no more than one screen of them. Names are set as text and never as HTML.
@@ -11,6 +12,7 @@ import {
   hasUnconfirmedStandbys,
   leaseLeft,
   leaseLength,
+  rankOf,
   shownFindings,
   shownState,
 } from './model.js'
@@ -40,7 +42,6 @@ import { ago, clock, duration, linkTo, shownName } from './text.js'
 
 const maxNamesInBanner = 5
 const maxNamesInQueue = 3
-const severities = ['error', 'warning', 'info']
 
 /** @param {string} id */
 export function byId(id) {
@@ -100,8 +101,8 @@ export class Overview {
   /** @type {Set<string>} */
   #inSight = new Set()
   /**
-   * Roles by finding.
-   * @type {Map<string, Set<string>>}
+   * By its code, each finding with its roles.
+   * @type {Map<string, import('./model.js').Finding & { readonly roles: Set<string> }>}
    */
   #findings = new Map()
   #bannersShown = ''
@@ -180,7 +181,7 @@ export class Overview {
     this.#rows.delete(role)
     this.#inSight.delete(role)
     this.#order = this.#order.filter((one) => one !== role)
-    for (const those of this.#findings.values()) those.delete(role)
+    for (const { roles } of this.#findings.values()) roles.delete(role)
   }
 
   /**
@@ -206,11 +207,13 @@ export class Overview {
     const titles = [...findings, ...allFindings(known.status)].map(({ code }) => wordingOf(code).title)
     row.words = [role, holder ?? '', state, doubt, ...members, ...titles].join('\n').toLowerCase()
     this.#hide(row)
-    const [worst] = findings
-    for (const [code, those] of this.#findings) if (code !== worst?.code) those.delete(role)
-    if (worst === undefined) return
-    this.#findings.set(worst.code, (this.#findings.get(worst.code) ?? new Set()).add(role))
-    severityOf.set(worst.code, worst.severity)
+    const worst = findings.find(({ code }) => !wordingOf(code).isOfJob)
+    const named = findings.filter((one) => one === worst || wordingOf(one.code).isOfJob)
+    for (const [code, { roles }] of this.#findings) if (!named.some((one) => one.code === code)) roles.delete(role)
+    for (const finding of named) {
+      const roles = this.#findings.get(finding.code)?.roles ?? new Set()
+      this.#findings.set(finding.code, { ...finding, roles: roles.add(role) })
+    }
   }
 
   /**
@@ -245,16 +248,15 @@ export class Overview {
   }
 
   #banners() {
-    const found = [...this.#findings].filter(([, roles]) => roles.size > 0)
-    found.sort(([a], [b]) => rankOf(a) - rankOf(b))
+    const found = [...this.#findings.values()].filter(({ roles }) => roles.size > 0)
+    found.sort((a, b) => rankOf(a) - rankOf(b))
     const shown = JSON.stringify(
-      found.map(([code, roles]) => [code, roles.size, [...roles].slice(0, 99), remedyFor(code, [...roles])]),
+      found.map(({ code, roles }) => [code, roles.size, [...roles].slice(0, 99), remedyFor(code, [...roles])]),
     )
     if (shown === this.#bannersShown) return
     this.#bannersShown = shown
-    const banners = found.map(([code, roles]) => {
+    const banners = found.map(({ code, severity, roles }) => {
       const names = [...roles].sort()
-      const severity = severityOf.get(code) ?? 'info'
       return banner({ title: wordingOf(code).title, severity, ...remedyFor(code, names) }, names, linkTo)
     })
     setChildren(byId('findings'), banners)
@@ -270,14 +272,6 @@ export class Overview {
     }
     this.tick()
   }
-}
-
-/** @type {Map<string, string>} */
-const severityOf = new Map()
-
-/** @param {string} code */
-function rankOf(code) {
-  return severities.indexOf(severityOf.get(code) ?? '')
 }
 
 /**

@@ -10,6 +10,7 @@ export const stateMeanings = {
   vacant: 'nobody holds the role',
   held: 'the lease is live',
   fenced: "the lease has not expired, but the broker refuses the holder's token",
+  overdue: 'the lease is live, but a run of the job may hang',
   failing: 'the lease is live, but the runs of the job do not succeed',
   paused: 'the lease is live, and the job runs only by hand',
   expired: 'the lease expired, and nobody took over yet',
