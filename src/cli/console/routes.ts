@@ -21,6 +21,7 @@ import type { PageFile } from './page-files.js'
 import { problemText } from './problem-text.js'
 import type { RecentTerms } from './recent-terms.js'
 import type { RoleRegistry } from './role-registry.js'
+import { runsJson } from './runs-json.js'
 
 export interface RouteServices {
   readonly client: ConsoleClient
@@ -189,8 +190,13 @@ export function requestHandler(
     // A reading would hold the response up until its timeout.
     if (state === 'away') void observer.refreshed()
     const { runs, problem } = state === 'away' ? { runs: [], problem: outage } : await services.runsOf(role)
-    const known = problem === undefined ? { runs } : { runs: services.jobs.known(role), problem: problemText(problem) }
-    send(response, 200, json, textOf({ role, ...known }))
+    const known = runsJson(problem === undefined ? runs : services.jobs.known(role), registry.view(role)?.status)
+    send(
+      response,
+      200,
+      json,
+      textOf({ role, ...known, ...(problem !== undefined && { problem: problemText(problem) }) }),
+    )
   }
 
   function streamEvents(request: IncomingMessage, response: ServerResponse): void {

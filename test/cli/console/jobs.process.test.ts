@@ -85,6 +85,32 @@ describeWithChromium('mandate console', () => {
     expect(page.complaints).toEqual([])
   })
 
+  test('has a banner for a run that hangs, and none when the last process has stopped cleanly', async () => {
+    const { clientOf, startConsole } = await setUp()
+    const client = clientOf('a')
+    let end = (): void => undefined
+    const hanging = new Promise<void>((resolve) => {
+      end = resolve
+    })
+    client.schedule('bill', everySecond, () => hanging).catch(() => undefined)
+    const url = await startConsole()
+    const [page, rolePage] = [await open(url), await open(`${url}?role=bill`)]
+    await page.until(
+      `${text('#rows .state')} === 'overdue' && ${text('#findings')}.startsWith('Run is overdue: bill.')`,
+    )
+    await rolePage.until(`${text('#runs [data-label=Outcome]')} === 'running and overdue'`)
+    expect(await rolePage.evaluate(text('#runs-note'))).toMatch(/^The current run has held up later runs since /)
+    end()
+    await page.until(`${text('#rows .state')} === 'held'`)
+    await client.close()
+    await page.until(`${text('#rows .state')} === 'vacant' && ${text('#findings')} === ''`)
+    await rolePage.until(`${text('#runs-note')}.includes('cannot tell whether the job has lost its last process')`)
+    const restarted = await open(await startConsole())
+    await restarted.until(connectionIs('Live'))
+    expect(await restarted.evaluate('document.body.innerText')).toContain('has stopped cleanly raises no banner')
+    expect(await restarted.evaluate(text('#findings'))).toBe('')
+  }, 120_000)
+
   test("finds a failed job that nobody leads between its runs, and drops it after the banner's command", async () => {
     const { clientOf, startConsole, runBanner } = await setUp()
     const client = clientOf('a')
@@ -96,6 +122,7 @@ describeWithChromium('mandate console', () => {
     await page.until(`${roles} === 'report' && ${text('#findings')}.startsWith('Job did not succeed')`)
     const rolePage = await open(`${await page.evaluate('location.href')}?role=report`)
     await rolePage.until(`${text('#runs .failure')} === 'Error'`)
+    expect(await rolePage.evaluate(text('#runs-hint'))).toContain('With storeErrorText')
     expect(await rolePage.evaluate(texts('#runs code')), 'only a schedule takes orders').toEqual([])
     expect(await runBanner(page)).toContain('Removed the note (checkpoint) and run history')
     await page.until(`${roles} === '' && ${text('#findings')} === ''`)

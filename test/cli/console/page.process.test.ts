@@ -363,6 +363,20 @@ describeWithChromium('the page', () => {
     expect(await page.evaluate(text('#runs code')), 'nobody would take the order').toBeUndefined()
   })
 
+  test('shows a trigger that waits or has lapsed, and promises no run while nobody leads', async () => {
+    const client = new FakeClient()
+    client.set('bill')
+    const due = { dueAt: 6_000, attempt: 1, outcome: 'due' }
+    let runs: readonly object[] = [{ ...due, waitingId: hostile }]
+    const page = await open(`${(await start(client, undefined, { runsOf: async () => ({ runs }) })).url}?role=bill`)
+    expect(await page.until(text('#runs-triggers'))).toBe(`a trigger waits for the leader (id ${hostile}).`)
+    expect(await page.evaluate(text('#runs-note'))).toMatch(/^Next due/)
+    client.clear('bill')
+    runs = [{ ...due, lapsedId: 'x' }]
+    await page.until(`/^a trigger has lapsed.*id x/.test(${text('#runs-triggers')})`)
+    await page.until(`${text('#runs-note')}.startsWith('No leader has a schedule')`)
+  })
+
   test.each(['light', 'dark'] as const)(
     'shows a paused job without an alarm, and satisfies axe-core: %s',
     async (scheme) => {

@@ -2,13 +2,11 @@
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { problemText } from '../../../src/cli/console/problem-text.js'
-import { runsBlock } from '../../../src/cli/output/runs-text.js'
 import { termsTable } from '../../../src/cli/output/status-text.js'
 import { pastTerm } from './fake-client.js'
 
 const pageModule = (name: string) => import(new URL(`../../../src/cli/console/page/${name}`, import.meta.url).href)
 const { endingText }: { endingText: (term: object) => string } = await pageModule('text.js')
-const { failureText }: { failureText: (failure: object) => string } = await pageModule('runs.js')
 const { remedyFor }: { remedyFor: (code: string, roles: string[]) => { command?: string } } =
   await pageModule('findings.js')
 const { setClusterWords }: { setClusterWords: (words: string[]) => void } = await pageModule('commands.js')
@@ -47,15 +45,3 @@ test.each(['roles()', 'members()', "history('orders')", "runs('a) was not\nanswe
     expect(problemText(`${call} was not answered within 1500 ms: refused`)).toBe('no answer for 1.5 s: refused')
   },
 )
-
-test.each([
-  { errors: [{ name: 'TypeError' }, { name: 'Error', code: 'EPIPE' }], text: 'no disk' },
-  { errors: [], exitCode: 3 },
-  { errors: [], signal: 'SIGKILL' },
-  { errors: [], interruptions: 1 },
-  { errors: [], interruptions: 5 },
-  { errors: [] },
-])('the page and mandate describe have the same words for the failure %j', (failure) => {
-  const table = runsBlock([{ dueAt: 0, attempt: 1, outcome: 'failed', failure }])
-  expect(table.trimEnd().split(/ {2,}/).at(-1)).toBe(`failed: ${failureText(failure)}`)
-})
