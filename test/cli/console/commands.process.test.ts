@@ -1,32 +1,17 @@
 /** The commands on the pages of `mandate console`, pasted from Chromium into a shell that knows nothing of the cluster. */
-import { execFile } from 'node:child_process'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient, type DueRun } from '../../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
 import { silentLogger } from '../../support/logger.js'
-import { bareEnvironment, endRunningAfterEach, mandate, program, startMandate } from '../mandate.js'
+import { endRunningAfterEach, mandate, startMandate } from '../mandate.js'
 import { Chromium, describeWithChromium, type Page } from './chromium.js'
+import { paste } from './paste.js'
 
 const topic = 'our-roles'
 const odd = `--help it's $(echo x) <img src=x>\u200b!`
 const texts = (selector: string): string =>
   `[...document.querySelectorAll('${selector}')].map((one) => one.textContent)`
-
-/** Waits for the first command on the page that has these words, and runs it. */
-async function paste(page: Page, words: string): Promise<{ readonly code: unknown; readonly output: string }> {
-  const shown = "[...document.querySelectorAll('code')].filter((one) => one.checkVisibility())"
-  const command = await page.until(`${shown}.find((one) => one.textContent.includes('${words}'))?.textContent`)
-  const script = `mandate() { "$0" "$PROGRAM" "$@"; }; ${command}`
-  return await new Promise((resolve) => {
-    execFile(
-      'sh',
-      ['-c', script, process.execPath],
-      { env: bareEnvironment({ PROGRAM: program }) },
-      (error, stdout, stderr) => resolve({ code: error?.code ?? 0, output: stdout + stderr }),
-    )
-  })
-}
 
 describeWithChromium('the commands of the console', () => {
   let chromium: Chromium

@@ -225,7 +225,9 @@ describeWithChromium('the console', () => {
     const held = /^The message \w+ \(place\) to O'Neil is held, because .*No carrier <img src=x>/
     await page.until(`${held}.test(${texts('#fleet-troubles .banner')}[0])`)
     expect(await page.evaluate(texts('#fleet-troubles code'))).toEqual(
-      ['keep', 'repeat'].map((choice) => `mandate fleet retry orders 'O'\\''Neil' --inner-calls ${choice}`),
+      ['keep', 'repeat'].map(
+        (choice) => `npx --no-install mandate fleet retry orders 'O'\\''Neil' --inner-calls ${choice}`,
+      ),
     )
     if (process.env.SCREENSHOTS) await page.screenshot(`${process.env.SCREENSHOTS}/held.png`)
     expect(page.complaints).toEqual([])
@@ -261,8 +263,8 @@ describeWithChromium('the console', () => {
     const named = /^The message \w+ to acme has failed \d+ times: No account <img src=x>Correct/
     await page.until(`${named}.test(${troubles}[0])`)
     expect(await page.evaluate(texts('#fleet-troubles code'))).toEqual([
-      'mandate fleet messages accounts acme',
-      `mandate fleet discard accounts acme ${stuck}`,
+      'npx --no-install mandate fleet messages accounts acme',
+      `npx --no-install mandate fleet discard accounts acme ${stuck}`,
     ])
     await picture('stuck-fleet')
     await page.evaluate("document.querySelector('#fleet-troubles a').click()")
@@ -283,15 +285,19 @@ describeWithChromium('the console', () => {
       `[--][${names.join('][')}]`,
     )
 
-    expect(await page.evaluate(texts('#fleet-troubles code'))).toContain('mandate fleet retry accounts acme')
+    expect(await page.evaluate(texts('#fleet-troubles code'))).toContain(
+      'npx --no-install mandate fleet retry accounts acme',
+    )
     await feeder.send(fleet.message('calm', 'wait'))
     await page.evaluate("document.querySelectorAll('#fleet-links a')[1].click()")
     await page.until(`${troubles}[1] === 'In backoff after a failure, or postponed: calm (1 due)'`)
     await page.evaluate("[...document.querySelectorAll('#fleet-troubles a')].at(-1).click()")
     await page.until(
-      `${texts('#fleet-troubles code')}.includes('mandate fleet discard --all --keep-timers accounts calm')`,
+      `${texts('#fleet-troubles code')}.includes('npx --no-install mandate fleet discard --all --keep-timers accounts calm')`,
     )
-    expect(await page.evaluate(`${texts('#fleet-troubles code')}[0]`)).toBe('mandate fleet messages accounts calm')
+    expect(await page.evaluate(`${texts('#fleet-troubles code')}[0]`)).toBe(
+      'npx --no-install mandate fleet messages accounts calm',
+    )
     expect(await page.evaluate(`${troubles}[0]`)).toContain('waits for a retry, or its method has postponed it')
     await picture('paused-entity')
 

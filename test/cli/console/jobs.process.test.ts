@@ -1,13 +1,12 @@
 /** The command `mandate console` on a dev broker, in Chromium: failing jobs, `forget`, an outage, and a new cluster. */
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
 import { freePort } from '../../support/free-ports.js'
 import { silentLogger } from '../../support/logger.js'
-import { bareEnvironment, endRunningAfterEach, mandate, program, startMandate } from '../mandate.js'
+import { endRunningAfterEach, mandate, startMandate } from '../mandate.js'
 import { Chromium, describeWithChromium, type Page } from './chromium.js'
+import { paste } from './paste.js'
 
 const text = (selector: string): string => `(document.querySelector('${selector}')?.textContent ?? '')`
 const texts = (selector: string): string =>
@@ -45,14 +44,14 @@ describeWithChromium('mandate console', () => {
         return client
       },
       startConsole: () => startMandate(['console', '--port', '0'], { environment }).line(() => true),
-      /** Runs the command of the page's banner in a shell, as it is printed. Rejects unless it exits with 0. */
-      async runBanner(page: Page): Promise<string> {
-        const command = await page.until(text('#findings code'))
-        const script = `mandate() { "$0" "$PROGRAM" "$@"; }; ${command}`
-        const env = bareEnvironment({ ...environment, PROGRAM: program })
-        return (await promisify(execFile)('bash', ['-c', script, process.execPath], { env })).stderr
-      },
     }
+  }
+
+  /** Runs the command of the page's banner, which must exit with 0. */
+  async function runBanner(page: Page): Promise<string> {
+    const { code, output } = await paste(page, 'mandate forget')
+    expect(code, output).toBe(0)
+    return output
   }
 
   async function open(url: string): Promise<Page> {
@@ -112,7 +111,7 @@ describeWithChromium('mandate console', () => {
   }, 120_000)
 
   test("finds a failed job that nobody leads between its runs, and drops it after the banner's command", async () => {
-    const { clientOf, startConsole, runBanner } = await setUp()
+    const { clientOf, startConsole } = await setUp()
     const client = clientOf('a')
     const leadership = await client.acquire('report')
     const failing = client.runOncePer(leadership, 3_600_000, () => Promise.reject(new Error('no disk')))
@@ -129,7 +128,7 @@ describeWithChromium('mandate console', () => {
   })
 
   test("drops a dead role beside a fleet after the banner's command, and says of no term that it was taken over", async () => {
-    const { environment, clientOf, startConsole, runBanner } = await setUp()
+    const { environment, clientOf, startConsole } = await setUp()
     const role = 'accounts/cleanup'
     expect(await mandate(['init', '--durable', 'accounts', '--notes'], { environment })).toMatchObject({ code: 0 })
     const command = ['--', 'sh', '-c', 'echo started; exec sleep 600']

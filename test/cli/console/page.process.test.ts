@@ -151,15 +151,13 @@ describeWithChromium('the page', () => {
     client.set('prod.pump', { state: 'expired', authority: 'superseded', roster: ['node-a'] })
     const page = await open((await start(client)).url)
     await page.until(`${text('#findings')}.includes('changes often')`)
-    const texts = (selector: string) =>
-      page.evaluate(`[...document.querySelectorAll('${selector}')].map((one) => one.textContent).sort()`)
     const troubled = ['prod.billing', 'prod.lonely', 'prod.pump', 'prod.superseded', 'prod.unreadable']
-    expect(await texts('#findings a')).toEqual(troubled)
-    expect(await texts('#findings .advice')).toEqual(troubled.map(() => expect.stringMatching(/\w/)))
-    expect(await texts('#findings code')).toEqual(['mandate forget prod.pump'])
+    expect(await page.evaluate(texts('#findings a'))).toEqual(troubled)
+    expect(await page.evaluate(texts('#findings .advice'))).toEqual(troubled.map(() => expect.stringMatching(/\w/)))
+    expect(await page.evaluate(texts('#findings code'))).toEqual(['npx --no-install mandate forget prod.pump'])
     await page.evaluate(`${rowOf('prod.pump')}.querySelector('a').click()`)
-    await page.until(`${text('#role-findings code')} === 'mandate forget prod.pump'`)
-    expect(await texts('#role-findings li')).toHaveLength(1)
+    await page.until(`${text('#role-findings code')} === 'npx --no-install mandate forget prod.pump'`)
+    expect(await page.evaluate(texts('#role-findings li'))).toHaveLength(1)
   })
 
   test("does not advise to forget the role of a fleet's dead member", async () => {
@@ -341,7 +339,7 @@ describeWithChromium('the page', () => {
       "[...document.querySelectorAll('#runs [data-label=Outcome]')].map((one) => [...one.childNodes].map((part) => part.textContent))"
     const repeat = (dueAt: number) => [
       'To repeat it:',
-      `mandate trigger prod.orders --due ${inUtc(dueAt)} --id repeat-${dueAt} --topic t`,
+      `npx --no-install mandate trigger prod.orders --due ${inUtc(dueAt)} --id repeat-${dueAt} --topic t`,
     ]
     expect(await page.evaluate(outcomes)).toEqual([
       ['failed', `TypeError, caused by Error (EPIPE): ${hostile}↵\\u{202e}`, ...repeat(5_000)],
@@ -387,7 +385,7 @@ describeWithChromium('the page', () => {
       const source = { runsOf: async () => ({ runs }), recordedRuns: async () => new Map([['bill', runs]]) }
       const page = await open(`${(await start(client, undefined, source)).url}?role=bill`, { scheme })
       await page.until(
-        `${text('#role-facts .state')} === 'paused' && ${text('#runs-note code')} === 'mandate resume bill'`,
+        `${text('#role-facts .state')} === 'paused' && ${text('#runs-note code')} === 'npx --no-install mandate resume bill'`,
       )
       expect(await page.evaluate(text('#runs-note'))).toMatch(/^Paused since /)
       expect(await page.evaluate(text('#findings'))).toMatch(/^Job is paused: bill\./)

@@ -4,7 +4,7 @@ import { commandLine } from './commands.js'
 import { FleetPage } from './fleet-page.js'
 import { Fleets } from './fleets.js'
 import { Model } from './model.js'
-import { byId, make, Overview, setText } from './overview.js'
+import { byId, commandBox, Overview, setText } from './overview.js'
 import { setChildren } from './patch.js'
 import { RolePage } from './role-page.js'
 import { clock, shownName } from './text.js'
@@ -77,7 +77,7 @@ function showConnection() {
   setText(connection, words ?? '')
   connection.dataset.state = state
   const command = subcommand && commandLine(subcommand)
-  setChildren(outage, [...(trouble ? [new Text(trouble)] : []), ...(command ? [make('code', command)] : [])])
+  setChildren(outage, [...(trouble ? [new Text(trouble)] : []), ...(command ? [commandBox(command)] : [])])
   document.body.classList.toggle('stale', state === 'lost' || state === 'away')
 }
 
@@ -112,6 +112,9 @@ document.addEventListener('click', (event) => {
   route()
   scrollTo(0, 0)
   startOfPage().focus()
+})
+document.addEventListener('focusin', ({ target }) => {
+  if (target instanceof Element && target.matches('code')) getSelection()?.selectAllChildren(target)
 })
 addEventListener('popstate', () => {
   // A link within the page has only changed the fragment, and the browser moves the focus for that.

@@ -301,7 +301,16 @@ export function banner({ title, severity, ...remedy }, names, linkOf) {
  * @param {Remedy} remedy
  */
 export function remedyParts({ advice, command }) {
-  return [make('span', advice, 'advice'), ...(command === undefined ? [] : [make('code', command)])]
+  return [make('span', advice, 'advice'), ...(command === undefined ? [] : [commandBox(command)])]
+}
+
+/**
+ * A command that Tab reaches. `main.js` selects it then, so that it can be copied. An install in a project puts no
+ * `mandate` on the PATH, and `--no-install` keeps npx from fetching another package of that name.
+ * @param {string} command
+ */
+export function commandBox(command) {
+  return Object.assign(make('code', `npx --no-install ${command}`), { tabIndex: 0 })
 }
 
 /**
