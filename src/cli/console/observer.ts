@@ -133,7 +133,11 @@ export class ConsoleObserver {
 
   async #list(): Promise<void> {
     const askedAt = this.#runtime.monotonicNow()
-    const silence = this.#runtime.setTimer(silenceMs, () => this.#setAway(`no answer for ${silenceMs / 1_000} s`))
+    const silence = this.#runtime.setTimer(silenceMs, () => {
+      // The cause of an outage that is known already says more.
+      if (this.#cluster.state === 'away') this.#registry.outdateExpired()
+      else this.#setAway(`no answer for ${silenceMs / 1_000} s`)
+    })
     try {
       const statuses = await this.#client.roles({ signal: this.#signal, timeoutMs: longestListMs })
       this.#registry.putListed(statuses, askedAt)

@@ -8,6 +8,7 @@ import type { AddressInfo } from 'node:net'
 import { connect, createServer } from 'node:net'
 import { pipeline } from 'node:stream'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { coordinationError } from '../../../src/base/errors.js'
 import type { ObservedFleet } from '../../../src/cli/console/fleet-registry.js'
 import { startConsole } from '../../../src/cli/console/server.js'
 import { FencingToken } from '../../../src/format/token.js'
@@ -653,6 +654,29 @@ describeWithChromium('the page', () => {
     client.outage = undefined
     await page.until(isLive)
     expect(await page.evaluate(text('#outage'))).toBe('')
+  })
+
+  test.each([
+    ['', '#outage'],
+    ['?fleet=tenants', '#fleet-problem'],
+  ])('changes no live region of the page "%s" when only the cause of an outage changes', async (query, banner) => {
+    const client = new FakeClient()
+    client.set('tenants/pod')
+    const members = async () => {
+      if (client.outage !== undefined) throw client.outage
+      return [{ memberId: 'pod', state: 'live', weight: 1, owned: 7, load: 0, ...unstrained }]
+    }
+    const page = await open(`${(await start(client, members as ObservedFleet['members'])).url}${query}`)
+    await page.until(`${text('main')}.includes('Members: 1 live')`)
+    async function liveTextsAt(cause: string): Promise<unknown> {
+      client.outage = coordinationError('TRANSPORT', cause, { retriable: true })
+      await page.until(`[${text('#outage')}, ${text(banner)}].every((one) => one.includes('${cause}'))`)
+      return await page.evaluate(texts('[role=status], [aria-live]'))
+    }
+    const first = await liveTextsAt('refused')
+    expect(first).toContainEqual(expect.stringMatching(/^Stale since /))
+    if (process.env.SCREENSHOTS) await page.screenshot(`${process.env.SCREENSHOTS}/${banner.slice(1)}.png`)
+    expect(await liveTextsAt('timed out')).toEqual(first)
   })
 
   test('says that the console is away, and has everything anew when it is back', async () => {

@@ -2,9 +2,9 @@
  * The page of a fleet: asks the console every 2 s for the members, the page of entities or the entity that the address
  * names.
  */
-import { banner, entitiesContent, entityContent, link, membersContent } from './fleet-tables.js'
+import { entitiesContent, entityContent, link, membersContent } from './fleet-tables.js'
 import { messagesIn } from './members.js'
-import { byId, make, setText } from './overview.js'
+import { byId, make, setText, showTrouble } from './overview.js'
 import { StuckQueues } from './stuck-queues.js'
 import { fillTable, setChildren } from './table.js'
 import { clock, linkToFleet, shownName } from './text.js'
@@ -121,7 +121,7 @@ export class FleetPage {
         // The rows of another filter are no answer to this one.
         if (this.#last?.query !== query) this.#last = undefined
         if (this.#last !== undefined) this.#outdate()
-        else draw({ summary: '', columns: [], rows: [] }, `Cannot be shown: ${this.#problem}`)
+        else draw({ summary: '', columns: [], rows: [] }, 'Cannot be shown:', this.#problem)
       }
     }
   }
@@ -143,7 +143,7 @@ export class FleetPage {
     last.isStale = true
     if (document.hidden) return
     const why = this.#problem ?? 'waiting for a response'
-    draw(last.render(performance.now() - last.readAt), `Not up to date since ${clock(last.wallAt)}: ${why}`)
+    draw(last.render(performance.now() - last.readAt), `Not up to date since ${clock(last.wallAt)}:`, why)
   }
 
   /**
@@ -180,7 +180,8 @@ export class FleetPage {
     const renderWith = (owners) => (staleMs) =>
       entityContent(query, status, owners, waiting, stuck && this.#queues?.of(stuck), staleMs !== undefined)
     if (this.#history?.key !== key) {
-      this.#take(query, renderWith(status.owner === undefined ? [] : [status]))
+      // A history that fails again and again must not end and raise its banner each time.
+      if (this.#problem === undefined) this.#take(query, renderWith(status.owner === undefined ? [] : [status]))
       this.#history = { key, owners: (await ask('history')).owners }
     }
     return renderWith(this.#history.owners)
@@ -203,9 +204,10 @@ function titleOf(query) {
 /**
  * @param {Content} content
  * @param {string} [problem]
+ * @param {string} [cause]
  */
-function draw({ troubles = [], summary, columns, rows, more = [] }, problem) {
-  setChildren(byId('fleet-problem'), problem === undefined ? [] : [banner('error', problem)])
+function draw({ troubles = [], summary, columns, rows, more = [] }, problem, cause) {
+  showTrouble('fleet-problem', problem, cause)
   byId('fleet').classList.toggle('stale', problem !== undefined)
   setChildren(byId('fleet-troubles'), troubles)
   setText(byId('fleet-summary'), summary)

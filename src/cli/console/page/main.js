@@ -4,8 +4,7 @@ import { commandLine } from './commands.js'
 import { FleetPage } from './fleet-page.js'
 import { Fleets } from './fleets.js'
 import { Model } from './model.js'
-import { byId, commandBox, Overview, setText } from './overview.js'
-import { setChildren } from './patch.js'
+import { byId, Overview, setText, showTrouble } from './overview.js'
 import { RolePage } from './role-page.js'
 import { clock, shownName } from './text.js'
 
@@ -47,13 +46,13 @@ const fleetPage = new FleetPage()
 function showConnection() {
   const { cluster, lostAt } = model
   const connection = byId('connection')
-  const outage = byId('outage')
-  const [state, words, trouble, subcommand] =
+  const [state, words, news, details, subcommand] =
     lostAt !== undefined
       ? [
           'lost',
           'Console unreachable',
-          `No connection to the console since ${clock(lostAt)}; trying again. Everything below is as it was then. Check that mandate console still runs.`,
+          `No connection to the console since ${clock(lostAt)}; trying again.`,
+          'Everything below is as it was then. Check that mandate console still runs.',
         ]
       : cluster === undefined || cluster.state === 'starting'
         ? ['connecting', 'Reading the cluster …', '']
@@ -61,14 +60,16 @@ function showConnection() {
           ? [
               'away',
               'Kafka unreachable',
-              `Stale since ${clock(cluster.heardAt)}: the cluster does not answer (${cluster.problem ?? 'no response'}). Check the brokers:`,
+              `Stale since ${clock(cluster.heardAt)}: the cluster does not answer.`,
+              `Cause: ${cluster.problem ?? 'no response'}. Check the brokers:`,
               'doctor',
             ]
           : cluster.state === 'no-topic'
             ? [
                 'waiting',
                 'Waiting for the topic',
-                `Kafka answers, but ${cluster.problem}. Check the console's --topic. The first member of a role creates the topic, and so does this:`,
+                `Kafka answers, but ${cluster.problem}.`,
+                "Check the console's --topic. The first member of a role creates the topic, and so does this:",
                 'init',
               ]
             : ['live', 'Live', '']
@@ -76,8 +77,7 @@ function showConnection() {
   showTitle()
   setText(connection, words ?? '')
   connection.dataset.state = state
-  const command = subcommand && commandLine(subcommand)
-  setChildren(outage, [...(trouble ? [new Text(trouble)] : []), ...(command ? [commandBox(command)] : [])])
+  showTrouble('outage', news, details, subcommand && commandLine(subcommand))
   document.body.classList.toggle('stale', state === 'lost' || state === 'away')
 }
 

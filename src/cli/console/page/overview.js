@@ -309,8 +309,27 @@ export function remedyParts({ advice, command }) {
  * `mandate` on the PATH, and `--no-install` keeps npx from fetching another package of that name.
  * @param {string} command
  */
-export function commandBox(command) {
+function commandBox(command) {
   return Object.assign(make('code', `npx --no-install ${command}`), { tabIndex: 0 })
+}
+
+/**
+ * Fills a banner that says why the page is not up to date. Only `news` is in a live region, because each failed request
+ * may have another cause. Without news, the banner is hidden.
+ * @param {string} id
+ * @param {string} [news]
+ * @param {string} [details]
+ * @param {string} [command]
+ */
+export function showTrouble(id, news = '', details = '', command = undefined) {
+  const live = make('span', news)
+  live.setAttribute('role', 'status')
+  live.dataset.key = 'news'
+  setChildren(byId(id), [
+    live,
+    ...(details ? [make('span', ` ${details}`)] : []),
+    ...(command ? [commandBox(command)] : []),
+  ])
 }
 
 /**
