@@ -679,6 +679,37 @@ describeWithChromium('the page', () => {
     expect(await liveTextsAt('timed out')).toEqual(first)
   })
 
+  test('dates a held role by the start of its term, and not by a reconnection', async () => {
+    const client = new FakeClient()
+    client.set('orders', { state: 'expired' })
+    const page = await open(`${(await start(client)).url}?role=orders`)
+    client.outage = away
+    await page.until(`${text('#role-facts .state')} === 'unknown'`)
+    const beganAt = Date.now() - 7_200_000
+    client.setUntold('orders', { holder: 'node-c', token: '7:1', term: 11, beganAt })
+    client.outage = undefined
+    await page.until(`${text('#role-facts .state')} === 'held'`)
+    const began = await page.evaluate(`import('/text.js').then(({ clock }) => clock(${beganAt}))`)
+    expect(await page.evaluate(text('#role-facts dd'))).toBe(`held the lease is live, since ${began}`)
+    expect(await page.evaluate(text('#rows [data-label="Last change"]'))).toBe('2 h ago')
+    client.clear('orders')
+    await page.until(`${text('#role-facts dd')}.startsWith('vacant nobody holds the role, seen since ')`)
+  })
+
+  test('names no owner of an entity whose last owner has expired', async () => {
+    const client = new FakeClient()
+    client.set('tenants/pod', { state: 'expired' })
+    const fleetOf = () => ({
+      members: async () => [{ memberId: 'pod', state: 'expired', weight: 1, owned: 1, load: 0, ...unstrained }],
+      describe: async () => ({ entity: 'acme', state: 'expired', owner: 'pod', term: '1', reason: 'placement' }),
+      history: async () => [{ owner: 'pod', term: '1' }],
+    })
+    const page = await open(`${(await start(client, undefined, { fleetOf })).url}?fleet=tenants&entity=acme`)
+    await page.until(text('#fleet-table tbody'))
+    expect(await page.evaluate(text('#fleet-summary'))).toBe('Nobody owns it now. Its last owner was pod.')
+    expect(await page.evaluate(text('#fleet-troubles'))).toMatch(/^Dead members: pod\./)
+  })
+
   test('says that the console is away, and has everything anew when it is back', async () => {
     const client = variety()
     const door = await startDoor()

@@ -176,18 +176,22 @@ export function entityContent(
   const it = isInPartition ? `its partition ${partition}` : 'it'
   const hasMessages = (stuck ?? paused) !== undefined
   const [owns, when] = isStale ? ['owned', ' at the last reading'] : ['owns', '']
-  const isInDoubt = !isStale && state !== 'held' && state !== 'vacant'
+  const isUnowned = state === 'vacant' || state === 'expired'
+  const dead = state === 'expired' && owner !== undefined ? [owner] : []
+  const isInDoubt = !isStale && state !== 'held' && !isUnowned
   return {
     troubles: [
+      ...(isStale ? [] : deadBanners(fleet, dead)),
       ...(isInDoubt ? [banner('warning', `Its owner is ${state}: ${stateMeanings[state]}.`)] : []),
       ...(stuck === undefined ? [] : [stuckBanner(fleet, stuck, queue), queuePart(stuck, queue)]),
       ...(hasMessages ? [commandsPart(fleet, entity, paused)] : []),
       ...(isInPartition && !hasMessages ? [existencePart(fleet, entity)] : []),
     ],
-    summary:
-      state === 'vacant'
-        ? `Nobody ${owns} ${it}${when || ' now'}.`
-        : `${shownName(owner ?? 'An unknown member')} ${owns} ${it}${when}: ${reasons[reason] ?? 'no reason is known'}.`,
+    summary: isUnowned
+      ? [`Nobody ${owns} ${it}${when || ' now'}.`, ...dead.map((id) => `Its last owner was ${shownName(id)}.`)].join(
+          ' ',
+        )
+      : `${shownName(owner ?? 'An unknown member')} ${owns} ${it}${when}: ${reasons[reason] ?? 'no reason is known'}.`,
     columns: termColumns,
     rows: owners.map((term) => termCells(fleet, term)).reverse(),
     more: [make('span', 'The newest owner comes first. Compaction of the log removes earlier ones.')],

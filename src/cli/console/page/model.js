@@ -267,6 +267,14 @@ export function shownState({ state, authority, findings }) {
   return findings.map(({ code }) => wordingOf(code).jobState).find(Boolean) ?? state
 }
 
+/**
+ * When the role last changed, in ms since 1970. The console may see a term long after its start, as after an outage.
+ * @param {RoleStatus} status
+ */
+export function lastChange({ state, beganAt, changedAt }) {
+  return (state === 'held' || state === 'unproven') && beganAt !== undefined ? Number(beganAt) : changedAt
+}
+
 /** @param {RoleStatus} status */
 export function hasUnconfirmedStandbys({ roster }) {
   return roster.some(({ isUnconfirmed }) => isUnconfirmed)

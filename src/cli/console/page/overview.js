@@ -10,6 +10,7 @@ import {
   allFindings,
   hasManyTerms,
   hasUnconfirmedStandbys,
+  lastChange,
   leaseLeft,
   leaseLength,
   rankOf,
@@ -222,9 +223,7 @@ export class Overview {
    */
   #showTime(row, known) {
     showLease(row.meter, row.left, known)
-    const { state, beganAt } = known.status
-    const changedAt =
-      known.status.changedAt ?? (state === 'held' && beganAt !== undefined ? Number(beganAt) : undefined)
+    const changedAt = lastChange(known.status)
     setText(row.changed, changedAt === undefined ? '–' : ago(Date.now() - changedAt))
     row.changed.title = changedAt === undefined ? 'The console has seen no change' : clock(changedAt)
   }

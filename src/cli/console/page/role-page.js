@@ -3,7 +3,7 @@
  * each change of the role.
  */
 import { deadMemberRemedy, remedyFor, wordingOf } from './findings.js'
-import { hasUnconfirmedStandbys, shownFindings, shownState } from './model.js'
+import { hasUnconfirmedStandbys, lastChange, shownFindings, shownState } from './model.js'
 import { byId, cell, make, remedyParts, setText, showLease } from './overview.js'
 import { setChildren } from './patch.js'
 import { showRuns } from './runs.js'
@@ -88,7 +88,7 @@ export class RolePage {
       this.#factsFor = ''
       return
     }
-    const { holder, term, token, termExact, beganAt, authority, changedAt, roster, recentTerms, lease } = known.status
+    const { holder, term, token, termExact, beganAt, authority, roster, recentTerms, lease } = known.status
     const state = shownState(known.status)
     const notes = shownFindings(known.status).map(({ code, severity }) => {
       const note = make('li', `${wordingOf(code).words}.`, 'banner')
@@ -103,9 +103,10 @@ export class RolePage {
     setChildren(byId('role-queue'), members)
     byId('role-queue-empty').hidden = members.length > 0
     byId('role-queue-doubt').hidden = !hasUnconfirmedStandbys(known.status)
-    // `changedAt` dates the last status that Kafka gave, and not what the console makes of it.
-    const sinceAt = state === 'unknown' ? this.#model.staleSince(heard.status) : changedAt
-    const since = sinceAt === undefined || state !== known.status.state ? '' : `, since ${clock(sinceAt)}`
+    // `lastChange` dates the last status that Kafka gave, and not what the console makes of it.
+    const sinceAt = state === 'unknown' ? this.#model.staleSince(heard.status) : lastChange(known.status)
+    const seen = state !== 'unknown' && sinceAt !== Number(beganAt) ? 'seen ' : ''
+    const since = sinceAt === undefined || state !== known.status.state ? '' : `, ${seen}since ${clock(sinceAt)}`
     const length = lease === undefined ? 0 : Number(lease.deadline) - Number(lease.grantedAt)
     const left = make('span', '', 'lease')
     const meter = left.appendChild(make('meter'))
