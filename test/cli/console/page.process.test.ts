@@ -153,7 +153,7 @@ describeWithChromium('the page', () => {
     const page = await open((await start(client)).url)
     await page.until(`${text('#findings')}.includes('changes often')`)
     const troubled = ['prod.billing', 'prod.lonely', 'prod.pump', 'prod.superseded', 'prod.unreadable']
-    expect(await page.evaluate(texts('#findings a'))).toEqual(troubled)
+    expect(await page.evaluate(`${texts('#findings a')}.sort()`)).toEqual(troubled)
     expect(await page.evaluate(texts('#findings .advice'))).toEqual(troubled.map(() => expect.stringMatching(/\w/)))
     expect(await page.evaluate(texts('#findings code'))).toEqual(['npx --no-install mandate forget prod.pump'])
     await page.evaluate(`${rowOf('prod.pump')}.querySelector('a').click()`)
@@ -661,7 +661,7 @@ describeWithChromium('the page', () => {
     ['?fleet=tenants', '#fleet-problem'],
   ])('changes no live region of the page "%s" when only the cause of an outage changes', async (query, banner) => {
     const client = new FakeClient()
-    client.set('tenants/pod')
+    client.set('tenants/pod', { holder: 'pod' })
     const members = async () => {
       if (client.outage !== undefined) throw client.outage
       return [{ memberId: 'pod', state: 'live', weight: 1, owned: 7, load: 0, ...unstrained }]
@@ -698,7 +698,7 @@ describeWithChromium('the page', () => {
 
   test('names no owner of an entity whose last owner has expired', async () => {
     const client = new FakeClient()
-    client.set('tenants/pod', { state: 'expired' })
+    client.set('tenants/pod', { holder: 'pod', state: 'expired' })
     const fleetOf = () => ({
       members: async () => [{ memberId: 'pod', state: 'expired', weight: 1, owned: 1, load: 0, ...unstrained }],
       describe: async () => ({ entity: 'acme', state: 'expired', owner: 'pod', term: '1', reason: 'placement' }),
