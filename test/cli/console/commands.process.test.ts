@@ -1,32 +1,17 @@
 /** The commands on the pages of `mandate console`, pasted from Chromium into a shell that knows nothing of the cluster. */
-import { execFile } from 'node:child_process'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Fleet } from '../../../src/fleet/index.js'
 import { CoordinationClient, type DueRun } from '../../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
 import { silentLogger } from '../../support/logger.js'
-import { bareEnvironment, endRunningAfterEach, mandate, program, startMandate } from '../mandate.js'
+import { endRunningAfterEach, mandate, startMandate } from '../mandate.js'
 import { Chromium, describeWithChromium, type Page } from './chromium.js'
+import { paste } from './paste.js'
 
 const topic = 'our-roles'
 const odd = `--help it's $(echo x) <img src=x>\u200b!`
 const texts = (selector: string): string =>
   `[...document.querySelectorAll('${selector}')].map((one) => one.textContent)`
-
-/** Waits for the first command on the page that has these words, and runs it. */
-async function paste(page: Page, words: string): Promise<{ readonly code: unknown; readonly output: string }> {
-  const shown = "[...document.querySelectorAll('code')].filter((one) => one.checkVisibility())"
-  const command = await page.until(`${shown}.find((one) => one.textContent.includes('${words}'))?.textContent`)
-  const script = `mandate() { "$0" "$PROGRAM" "$@"; }; ${command}`
-  return await new Promise((resolve) => {
-    execFile(
-      'sh',
-      ['-c', script, process.execPath],
-      { env: bareEnvironment({ PROGRAM: program }) },
-      (error, stdout, stderr) => resolve({ code: error?.code ?? 0, output: stdout + stderr }),
-    )
-  })
-}
 
 describeWithChromium('the commands of the console', () => {
   let chromium: Chromium
@@ -96,10 +81,11 @@ describeWithChromium('the commands of the console', () => {
     expect(await page.evaluate(texts('#runs .failure'))).toEqual(['TypeError, caused by Error (ECONNREFUSED)'])
     if (process.env.SCREENSHOTS) await page.screenshot(`${process.env.SCREENSHOTS}/failed-job.png`)
     await client.pause(odd)
-    await page.until(`${texts('#role-facts .state')}[0] === 'paused' && ${texts('#runs code')}.length === 2`)
+    await page.until(`${texts('#role-facts .state')}[0] === 'failing' && ${texts('#runs code')}.length === 2`)
     if (process.env.SCREENSHOTS) await page.screenshot(`${process.env.SCREENSHOTS}/paused-job.png`)
     expect(await paste(page, 'mandate trigger')).toMatchObject({ code: 0 })
     await page.until(`${texts('#runs [data-label=Outcome]')}[0].startsWith('done, attempt 2, by hand')`)
+    await page.until(`${texts('#role-facts .state')}[0] === 'paused'`)
     expect(dueTimes).toEqual([dueTimes[0], dueTimes[0]])
     expect(await paste(page, 'mandate resume')).toMatchObject({ code: 0 })
     await page.until(`${texts('#role-facts .state')}[0] === 'held' && ${texts('#runs code')}.length === 0`)

@@ -1,13 +1,12 @@
 /** The command `mandate console` on a dev broker, in Chromium: failing jobs, `forget`, an outage, and a new cluster. */
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { CoordinationClient } from '../../../src/index.js'
 import { MemoryCluster, startDevBroker } from '../../../src/testing/index.js'
 import { freePort } from '../../support/free-ports.js'
 import { silentLogger } from '../../support/logger.js'
-import { bareEnvironment, endRunningAfterEach, mandate, program, startMandate } from '../mandate.js'
+import { endRunningAfterEach, mandate, startMandate } from '../mandate.js'
 import { Chromium, describeWithChromium, type Page } from './chromium.js'
+import { paste } from './paste.js'
 
 const text = (selector: string): string => `(document.querySelector('${selector}')?.textContent ?? '')`
 const texts = (selector: string): string =>
@@ -45,14 +44,14 @@ describeWithChromium('mandate console', () => {
         return client
       },
       startConsole: () => startMandate(['console', '--port', '0'], { environment }).line(() => true),
-      /** Runs the command of the page's banner in a shell, as it is printed. Rejects unless it exits with 0. */
-      async runBanner(page: Page): Promise<string> {
-        const command = await page.until(text('#findings code'))
-        const script = `mandate() { "$0" "$PROGRAM" "$@"; }; ${command}`
-        const env = bareEnvironment({ ...environment, PROGRAM: program })
-        return (await promisify(execFile)('bash', ['-c', script, process.execPath], { env })).stderr
-      },
     }
+  }
+
+  /** Runs the command of the page's banner, which must exit with 0. */
+  async function runBanner(page: Page): Promise<string> {
+    const { code, output } = await paste(page, 'mandate forget')
+    expect(code, output).toBe(0)
+    return output
   }
 
   async function open(url: string): Promise<Page> {
@@ -85,8 +84,34 @@ describeWithChromium('mandate console', () => {
     expect(page.complaints).toEqual([])
   })
 
+  test('has a banner for a run that hangs, and none when the last process has stopped cleanly', async () => {
+    const { clientOf, startConsole } = await setUp()
+    const client = clientOf('a')
+    let end = (): void => undefined
+    const hanging = new Promise<void>((resolve) => {
+      end = resolve
+    })
+    client.schedule('bill', everySecond, () => hanging).catch(() => undefined)
+    const url = await startConsole()
+    const [page, rolePage] = [await open(url), await open(`${url}?role=bill`)]
+    await page.until(
+      `${text('#rows .state')} === 'overdue' && ${text('#findings')}.startsWith('Run is overdue: bill.')`,
+    )
+    await rolePage.until(`${text('#runs [data-label=Outcome]')} === 'running and overdue'`)
+    expect(await rolePage.evaluate(text('#runs-note'))).toMatch(/^The current run has held up later runs since /)
+    end()
+    await page.until(`${text('#rows .state')} === 'held'`)
+    await client.close()
+    await page.until(`${text('#rows .state')} === 'vacant' && ${text('#findings')} === ''`)
+    await rolePage.until(`${text('#runs-note')}.includes('cannot tell whether the job has lost its last process')`)
+    const restarted = await open(await startConsole())
+    await restarted.until(connectionIs('Live'))
+    expect(await restarted.evaluate('document.body.innerText')).toContain('has stopped cleanly raises no banner')
+    expect(await restarted.evaluate(text('#findings'))).toBe('')
+  }, 120_000)
+
   test("finds a failed job that nobody leads between its runs, and drops it after the banner's command", async () => {
-    const { clientOf, startConsole, runBanner } = await setUp()
+    const { clientOf, startConsole } = await setUp()
     const client = clientOf('a')
     const leadership = await client.acquire('report')
     const failing = client.runOncePer(leadership, 3_600_000, () => Promise.reject(new Error('no disk')))
@@ -96,13 +121,14 @@ describeWithChromium('mandate console', () => {
     await page.until(`${roles} === 'report' && ${text('#findings')}.startsWith('Job did not succeed')`)
     const rolePage = await open(`${await page.evaluate('location.href')}?role=report`)
     await rolePage.until(`${text('#runs .failure')} === 'Error'`)
+    expect(await rolePage.evaluate(text('#runs-hint'))).toContain('With storeErrorText')
     expect(await rolePage.evaluate(texts('#runs code')), 'only a schedule takes orders').toEqual([])
     expect(await runBanner(page)).toContain('Removed the note (checkpoint) and run history')
     await page.until(`${roles} === '' && ${text('#findings')} === ''`)
   })
 
   test("drops a dead role beside a fleet after the banner's command, and says of no term that it was taken over", async () => {
-    const { environment, clientOf, startConsole, runBanner } = await setUp()
+    const { environment, clientOf, startConsole } = await setUp()
     const role = 'accounts/cleanup'
     expect(await mandate(['init', '--durable', 'accounts', '--notes'], { environment })).toMatchObject({ code: 0 })
     const command = ['--', 'sh', '-c', 'echo started; exec sleep 600']

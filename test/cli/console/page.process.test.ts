@@ -8,6 +8,7 @@ import type { AddressInfo } from 'node:net'
 import { connect, createServer } from 'node:net'
 import { pipeline } from 'node:stream'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { coordinationError } from '../../../src/base/errors.js'
 import type { ObservedFleet } from '../../../src/cli/console/fleet-registry.js'
 import { startConsole } from '../../../src/cli/console/server.js'
 import { FencingToken } from '../../../src/format/token.js'
@@ -22,6 +23,8 @@ const quotes = `" onfocus="document.title='owned'" autofocus x="`
 const phone: View = { width: 375, height: 800, isPhone: true }
 
 const text = (selector: string): string => `document.querySelector(${JSON.stringify(selector)})?.textContent`
+const texts = (selector: string): string =>
+  `[...document.querySelectorAll(${JSON.stringify(selector)})].map((one) => one.textContent)`
 const isLive = `${text('#connection')} === 'Live'`
 const rows = "document.querySelectorAll('#rows tr').length"
 const rowOf = (role: string): string =>
@@ -149,15 +152,13 @@ describeWithChromium('the page', () => {
     client.set('prod.pump', { state: 'expired', authority: 'superseded', roster: ['node-a'] })
     const page = await open((await start(client)).url)
     await page.until(`${text('#findings')}.includes('changes often')`)
-    const texts = (selector: string) =>
-      page.evaluate(`[...document.querySelectorAll('${selector}')].map((one) => one.textContent).sort()`)
     const troubled = ['prod.billing', 'prod.lonely', 'prod.pump', 'prod.superseded', 'prod.unreadable']
-    expect(await texts('#findings a')).toEqual(troubled)
-    expect(await texts('#findings .advice')).toEqual(troubled.map(() => expect.stringMatching(/\w/)))
-    expect(await texts('#findings code')).toEqual(['mandate forget prod.pump'])
+    expect(await page.evaluate(`${texts('#findings a')}.sort()`)).toEqual(troubled)
+    expect(await page.evaluate(texts('#findings .advice'))).toEqual(troubled.map(() => expect.stringMatching(/\w/)))
+    expect(await page.evaluate(texts('#findings code'))).toEqual(['npx --no-install mandate forget prod.pump'])
     await page.evaluate(`${rowOf('prod.pump')}.querySelector('a').click()`)
-    await page.until(`${text('#role-findings code')} === 'mandate forget prod.pump'`)
-    expect(await texts('#role-findings li')).toHaveLength(1)
+    await page.until(`${text('#role-findings code')} === 'npx --no-install mandate forget prod.pump'`)
+    expect(await page.evaluate(texts('#role-findings li'))).toHaveLength(1)
   })
 
   test("does not advise to forget the role of a fleet's dead member", async () => {
@@ -339,7 +340,7 @@ describeWithChromium('the page', () => {
       "[...document.querySelectorAll('#runs [data-label=Outcome]')].map((one) => [...one.childNodes].map((part) => part.textContent))"
     const repeat = (dueAt: number) => [
       'To repeat it:',
-      `mandate trigger prod.orders --due ${inUtc(dueAt)} --id repeat-${dueAt} --topic t`,
+      `npx --no-install mandate trigger prod.orders --due ${inUtc(dueAt)} --id repeat-${dueAt} --topic t`,
     ]
     expect(await page.evaluate(outcomes)).toEqual([
       ['failed', `TypeError, caused by Error (EPIPE): ${hostile}↵\\u{202e}`, ...repeat(5_000)],
@@ -361,16 +362,31 @@ describeWithChromium('the page', () => {
     expect(await page.evaluate(text('#runs code')), 'nobody would take the order').toBeUndefined()
   })
 
+  test('shows a trigger that waits or has lapsed, and promises no run while nobody leads', async () => {
+    const client = new FakeClient()
+    client.set('bill')
+    const due = { dueAt: 6_000, attempt: 1, outcome: 'due' }
+    let runs: readonly object[] = [{ ...due, waitingId: hostile }]
+    const page = await open(`${(await start(client, undefined, { runsOf: async () => ({ runs }) })).url}?role=bill`)
+    expect(await page.until(text('#runs-triggers'))).toBe(`a trigger waits for the leader (id ${hostile}).`)
+    expect(await page.evaluate(text('#runs-note'))).toMatch(/^Next due/)
+    client.clear('bill')
+    runs = [{ ...due, lapsedId: 'x' }]
+    await page.until(`/^a trigger has lapsed.*id x/.test(${text('#runs-triggers')})`)
+    await page.until(`${text('#runs-note')}.startsWith('No leader has a schedule')`)
+  })
+
   test.each(['light', 'dark'] as const)(
     'shows a paused job without an alarm, and satisfies axe-core: %s',
     async (scheme) => {
       const client = new FakeClient()
       client.set('bill')
-      const runs = [{ dueAt: 6_000, attempt: 1, outcome: 'due', paused: 'confirmed', pausedAt: 5_500 }, ...failedRuns]
+      const paused = { dueAt: 7_000, attempt: 1, outcome: 'due', paused: 'confirmed', pausedAt: 6_500 }
+      const runs = [paused, { dueAt: 6_000, attempt: 1, outcome: 'done' }, ...failedRuns]
       const source = { runsOf: async () => ({ runs }), recordedRuns: async () => new Map([['bill', runs]]) }
       const page = await open(`${(await start(client, undefined, source)).url}?role=bill`, { scheme })
       await page.until(
-        `${text('#role-facts .state')} === 'paused' && ${text('#runs-note code')} === 'mandate resume bill'`,
+        `${text('#role-facts .state')} === 'paused' && ${text('#runs-note code')} === 'npx --no-install mandate resume bill'`,
       )
       expect(await page.evaluate(text('#runs-note'))).toMatch(/^Paused since /)
       expect(await page.evaluate(text('#findings'))).toMatch(/^Job is paused: bill\./)
@@ -483,6 +499,33 @@ describeWithChromium('the page', () => {
     await page.evaluate(`${rowOf('prod.lonely')}.remove(); history.back()`)
     await page.until("!document.getElementById('overview').hidden")
     expect(await page.evaluate('document.activeElement.id'), 'the link is gone').toBe('content')
+  })
+
+  test('names a job under each of its states, before "No standby", and ends no failure at a pause', async () => {
+    const client = new FakeClient()
+    for (const role of ['bill', 'mail', 'sync']) client.set(role, { roster: [] })
+    const due = { dueAt: 9_000, attempt: 1, outcome: 'due' }
+    const failed = { dueAt: 1_000, attempt: 1, outcome: 'failed' }
+    const jobs = new Map<string, readonly object[]>([['mail', [{ ...due, paused: 'confirmed', waitingId: 'x' }]]])
+    const page = await open((await start(client, undefined, { recordedRuns: async () => new Map(jobs) })).url)
+    await page.until(`${text('#findings')}.includes('Job is paused')`)
+    expect(await page.evaluate(texts('#findings :is(strong, a)'))).toEqual([
+      ...['Job is paused: ', 'mail', 'Trigger waits: ', 'mail'],
+      ...['No standby: ', 'bill', 'mail', 'sync'],
+    ])
+    jobs.set('bill', [due, failed])
+    await page.until(`${text('#announcer')}.startsWith('bill: a run of the job has failed')`)
+    jobs.set('bill', [{ ...due, paused: 'confirmed' }, failed])
+    jobs.set('sync', [due, { ...failed, outcome: 'running', isOverdue: true }])
+    expect(await page.until(`!${text('#announcer')}.startsWith('bill: a run') && ${text('#announcer')}`)).toBe(
+      'sync: a run of the job is overdue, and holds up later runs.',
+    )
+    expect(await page.evaluate(texts('#findings :is(strong, a)'))).toEqual([
+      ...['Job fails: ', 'bill', 'Run is overdue: ', 'sync', 'Job is paused: ', 'bill', 'mail'],
+      ...['Trigger waits: ', 'mail', 'No standby: ', 'mail'],
+    ])
+    expect(await page.evaluate(texts('#rows .state'))).toEqual(['failing', 'paused', 'overdue'])
+    if (process.env.SCREENSHOTS) await page.screenshot(`${process.env.SCREENSHOTS}/jobs.png`)
   })
 
   test('finds a role by each of its findings, also behind an error', async () => {
@@ -611,6 +654,60 @@ describeWithChromium('the page', () => {
     client.outage = undefined
     await page.until(isLive)
     expect(await page.evaluate(text('#outage'))).toBe('')
+  })
+
+  test.each([
+    ['', '#outage'],
+    ['?fleet=tenants', '#fleet-problem'],
+  ])('changes no live region of the page "%s" when only the cause of an outage changes', async (query, banner) => {
+    const client = new FakeClient()
+    client.set('tenants/pod', { holder: 'pod' })
+    const members = async () => {
+      if (client.outage !== undefined) throw client.outage
+      return [{ memberId: 'pod', state: 'live', weight: 1, owned: 7, load: 0, ...unstrained }]
+    }
+    const page = await open(`${(await start(client, members as ObservedFleet['members'])).url}${query}`)
+    await page.until(`${text('main')}.includes('Members: 1 live')`)
+    async function liveTextsAt(cause: string): Promise<unknown> {
+      client.outage = coordinationError('TRANSPORT', cause, { retriable: true })
+      await page.until(`[${text('#outage')}, ${text(banner)}].every((one) => one.includes('${cause}'))`)
+      return await page.evaluate(texts('[role=status], [aria-live]'))
+    }
+    const first = await liveTextsAt('refused')
+    expect(first).toContainEqual(expect.stringMatching(/^Stale since /))
+    if (process.env.SCREENSHOTS) await page.screenshot(`${process.env.SCREENSHOTS}/${banner.slice(1)}.png`)
+    expect(await liveTextsAt('timed out')).toEqual(first)
+  })
+
+  test('dates a held role by the start of its term, and not by a reconnection', async () => {
+    const client = new FakeClient()
+    client.set('orders', { state: 'expired' })
+    const page = await open(`${(await start(client)).url}?role=orders`)
+    client.outage = away
+    await page.until(`${text('#role-facts .state')} === 'unknown'`)
+    const beganAt = Date.now() - 7_200_000
+    client.setUntold('orders', { holder: 'node-c', token: '7:1', term: 11, beganAt })
+    client.outage = undefined
+    await page.until(`${text('#role-facts .state')} === 'held'`)
+    const began = await page.evaluate(`import('/text.js').then(({ clock }) => clock(${beganAt}))`)
+    expect(await page.evaluate(text('#role-facts dd'))).toBe(`held the lease is live, since ${began}`)
+    expect(await page.evaluate(text('#rows [data-label="Last change"]'))).toBe('2 h ago')
+    client.clear('orders')
+    await page.until(`${text('#role-facts dd')}.startsWith('vacant nobody holds the role, seen since ')`)
+  })
+
+  test('names no owner of an entity whose last owner has expired', async () => {
+    const client = new FakeClient()
+    client.set('tenants/pod', { holder: 'pod', state: 'expired' })
+    const fleetOf = () => ({
+      members: async () => [{ memberId: 'pod', state: 'expired', weight: 1, owned: 1, load: 0, ...unstrained }],
+      describe: async () => ({ entity: 'acme', state: 'expired', owner: 'pod', term: '1', reason: 'placement' }),
+      history: async () => [{ owner: 'pod', term: '1' }],
+    })
+    const page = await open(`${(await start(client, undefined, { fleetOf })).url}?fleet=tenants&entity=acme`)
+    await page.until(text('#fleet-table tbody'))
+    expect(await page.evaluate(text('#fleet-summary'))).toBe('Nobody owns it now. Its last owner was pod.')
+    expect(await page.evaluate(text('#fleet-troubles'))).toMatch(/^Dead members: pod\./)
   })
 
   test('says that the console is away, and has everything anew when it is back', async () => {
