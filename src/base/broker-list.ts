@@ -38,7 +38,11 @@ export function brokerName(node: { readonly id: number; readonly host: string; r
 
 export const advertisedHint = '; the broker advertises this address; check that it runs, and its advertised.listeners'
 
-/** A `#` behind a blank or a comma begins a remark. @throws what `refusal` makes of the rest of a sentence about the list. */
+/**
+ * A `#` behind a blank or a comma begins a remark.
+ *
+ * @throws what `refusal` makes of the rest of a sentence about the list.
+ */
 export function brokerListOf(text: string, refusal: (predicate: string) => Error): BrokerList {
   // A password may stand before the last @ of a URL, or behind the first = of a connection string, and may hold commas.
   // An address with either sign is refused below.

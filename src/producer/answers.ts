@@ -48,7 +48,7 @@ export interface FailedWrite {
   passedBy: readonly string[] | undefined
   /** The names of the offsets whose batches were uncommitted at the failure, and still are. */
   batches: readonly string[]
-  /** How many messages with each checksum must be sent again. Undefined if they are unknown, so that no retry counts. */
+  /** How many messages with each checksum must be sent again. Undefined if they are unknown, so no retry counts. */
   unsent: Map<number, number> | undefined
   /** Whether a job's run has made the write. */
   readonly isOfRun: boolean

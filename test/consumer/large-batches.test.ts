@@ -8,7 +8,8 @@ import { clock, cluster, pause, until, useCluster, watchedClient } from '../supp
 useCluster()
 
 const mib = 1024 * 1024
-const value = 'x'.repeat(16 * 1024)
+/** It is the key too. */
+const value = 'x'.repeat(8 * 1024)
 
 function writeMib(partition: number, count: number): void {
   for (let part = 0; part < 4 * count; part++) write(partition, Array(16).fill(value))
@@ -19,16 +20,16 @@ async function largestBatch(read: object, options: Partial<ClientOptions> = {}):
   createTopics(1)
   writeMib(0, 32)
   // A loop that waits for a near broker fetches no more than 1 MiB at once.
-  cluster.rule({ api: 'Fetch', times: 1e6 }, { do: 'delay', ms: 5 })
+  cluster.rule({ api: 'Fetch', times: 1e6 }, { do: 'delay', ms: 10 })
   const term = await clock.settle(watchedClient(options).client.acquire('copier'))
   const copy = async (): Promise<number> => {
     let largest = 0
     for await (const { messages, offsets } of term.read('in', { ...group, from: 'earliest', until: 'end', ...read })) {
       largest = Math.max(largest, messages.length)
       await pause(5)
-      await term.send({ topic: 'out', messages: messages.map(({ value }) => ({ value })) }, { offsets })
+      await term.send({ topic: 'out', messages: messages.map(({ key, value }) => ({ key, value })) }, { offsets })
     }
-    return Math.round((largest * value.length) / mib)
+    return Math.round((largest * 2 * value.length) / mib)
   }
   return await clock.settle(copy())
 }
@@ -42,7 +43,7 @@ test.each([
 })
 
 test('batches stay at 1 MiB while transactions are slow for the lease', async () => {
-  cluster.rule({ api: 'Produce', times: 1e6 }, { do: 'delay', ms: 1_000 })
+  cluster.rule({ api: 'EndTxn', times: 1e6 }, { do: 'delay', ms: 1_000 })
   expect(await largestBatch({}, { leaseMs: 9_000 })).toBe(1)
 })
 
@@ -54,7 +55,10 @@ test('twelve shards with two sends each meet no refusal in a backlog of 32 MiB',
   const { client, warnings } = watchedClient({ maxBacklogBytes: 32 * mib })
   void new Fleet({ client, name: 'billing' }).lead('set', 12, async (shard) => {
     for await (const { messages, offsets } of shard.read('in', { ...group, from: 'earliest' })) {
-      const record = { topic: 'out', messages: messages.map(({ value }) => ({ value, partition: shard.number })) }
+      const record = {
+        topic: 'out',
+        messages: messages.map(({ key, value }) => ({ key, value, partition: shard.number })),
+      }
       await Promise.all([shard.send(record), shard.send(record, { offsets })])
     }
   })

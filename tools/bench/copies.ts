@@ -23,16 +23,16 @@ import { confluentConsumer, platformaticConsumer, type Source } from './rivals/n
 import { confluentProducer, platformaticProducer, timeoutMs } from './rivals/node-writers.js'
 import { missingJava, quickRetries } from './writes.js'
 
-type Rival = 'java' | 'kafkajs' | 'platformatic' | 'confluent'
-
 /** A kind of copy, and the way to the broker. */
-interface Shape {
+type Shape = {
   readonly outputPartitions: number
   /** The delay that a proxy adds to each round trip. Default: there is no proxy. */
   readonly roundTripMs?: number
-  /** The records of each transaction, or the number at which each rival is fastest. mandate then chooses its own. */
-  readonly records: number | Readonly<Record<Rival, number>>
-}
+} & (
+  | { readonly records: number }
+  /** Of 1,000, 4,100 and 16,400 records in a transaction, the number at which the rivals are fastest. mandate chooses its own. */
+  | { readonly bestRecords: number }
+)
 
 interface Setup extends Bench {
   readonly input: string
@@ -314,19 +314,17 @@ async function java(setup: RivalSetup): Promise<Copier> {
 }
 
 function copyMeasure(name: string, how: string, shape: Shape): Measure {
-  const { records } = shape
-  const rival = (key: Rival, row: string, open: (setup: RivalSetup) => Promise<Copier>): Subject => {
-    const transactionRecords = typeof records === 'number' ? records : Number(process.env.TRY ?? records[key])
-    const size = typeof records === 'number' ? '' : `, ${transactionRecords.toLocaleString('en')} a transaction`
-    return subject(row + size, shape, (setup) => open({ ...setup, transactionRecords }))
-  }
-  const transactionRecords = typeof records === 'number' ? records : undefined
+  const [transactionRecords, rivalRecords] =
+    'records' in shape ? [shape.records, shape.records] : [undefined, shape.bestRecords]
+  const size = 'records' in shape ? '' : `, ${rivalRecords.toLocaleString('en')} a transaction`
+  const rival = (row: string, open: (setup: RivalSetup) => Promise<Copier>): Subject =>
+    subject(row + size, shape, (setup) => open({ ...setup, transactionRecords: rivalRecords }))
   const subjects = [
     { ...subject('mandate', shape, (setup) => mandate({ ...setup, transactionRecords })), usesLibrary: true },
-    { ...rival('java', 'Java client', java), missing: missingJava },
-    rival('kafkajs', 'stock kafkajs', kafkajs),
-    { ...rival('platformatic', platformatic.name, platformaticCopier), missing: platformatic.missing },
-    { ...rival('confluent', confluent.name, confluentCopier), missing: confluent.missing },
+    { ...rival('Java client', java), missing: missingJava },
+    rival('stock kafkajs', kafkajs),
+    { ...rival(platformatic.name, platformaticCopier), missing: platformatic.missing },
+    { ...rival(confluent.name, confluentCopier), missing: confluent.missing },
   ]
   const title = `Read, transform and write records of 1,000 bytes${how}`
   return { name, title, unit: 'records/s', better: 'higher', processes: 3, rounds: 3, subjects }
@@ -335,17 +333,17 @@ function copyMeasure(name: string, how: string, shape: Shape): Measure {
 export const copyMeasures: readonly Measure[] = [
   copyMeasure('shard-throughput', '', {
     outputPartitions: 1,
-    records: { java: 4_100, kafkajs: 4_100, platformatic: 4_100, confluent: 4_100 },
+    bestRecords: 4_100,
   }),
   copyMeasure('copy-distant', ', with round trips of 5 ms', {
     outputPartitions: 1,
     roundTripMs: 5,
-    records: { java: 4_100, kafkajs: 4_100, platformatic: 4_100, confluent: 4_100 },
+    bestRecords: 16_400,
   }),
   copyMeasure('copy-distant-8', ' into eight partitions, with round trips of 5 ms', {
     outputPartitions: 8,
     roundTripMs: 5,
-    records: { java: 4_100, kafkajs: 4_100, platformatic: 4_100, confluent: 4_100 },
+    bestRecords: 16_400,
   }),
   copyMeasure('copy-distant-small', ', 20 a transaction, with round trips of 5 ms', {
     outputPartitions: 1,

@@ -68,7 +68,7 @@ const reads: readonly Headline[] = [
   ),
 ]
 
-const copies: readonly Headline[] = [
+const shards: readonly Headline[] = [
   { measure: 'shard-throughput', title: 'Copying a backlog', better: 'higher', rivals: allClients },
   { measure: 'copy-distant', title: 'Copying a backlog, 5 ms of network', better: 'higher', rivals: allClients },
   { measure: 'copy-distant-8', title: 'The same into eight partitions', better: 'higher', rivals: allClients },
@@ -77,6 +77,12 @@ const copies: readonly Headline[] = [
     title: 'Copying batches of 20, 5 ms of network',
     better: 'higher',
     rivals: allClients,
+  },
+  {
+    measure: 'crash-shard',
+    title: "A shard's failover after an exception",
+    better: 'lower',
+    rivals: [['consumer group', "kafkajs's consumer group"]],
   },
 ]
 
@@ -100,19 +106,13 @@ const services: readonly Headline[] = [
 
 const crashes: readonly Headline[] = [
   { measure: 'crash', title: 'Failover after an exception, 6 s leases', better: 'lower', rivals: stores.slice(0, 3) },
-  {
-    measure: 'crash-shard',
-    title: "A shard's failover after an exception",
-    better: 'lower',
-    rivals: [['consumer group', "kafkajs's consumer group"]],
-  },
 ]
 
 /** By the name of the page of results that has their figures. */
 export const headlines: Readonly<Record<string, readonly Headline[]>> = {
   comparisons,
   reads,
-  copies,
+  shards,
   crashes,
   services,
 }

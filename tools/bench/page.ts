@@ -11,7 +11,7 @@ import { jointTableOf } from './table.js'
 export const pageNames: readonly string[] = [
   'comparisons',
   'reads',
-  'copies',
+  'shards',
   'crashes',
   'services',
   'roles',

@@ -46,7 +46,7 @@ test.each([
   [['--shrink', '101'], '--shrink takes a number from 1 to 100, not "101"'],
   [
     ['--page', 'scale'],
-    '--page takes one of comparisons, reads, copies, crashes, services, roles, entities, starts, not "scale"',
+    '--page takes one of comparisons, reads, shards, crashes, services, roles, entities, starts, not "scale"',
   ],
   [['--page', 'roles', '--shrink', '10'], '--page takes no other option but --json'],
   [['--round', '1'], "Unknown option '--round'"],
