@@ -52,7 +52,11 @@ describeOnBothVersions('a silent loss', (cluster) => {
           }
         }
       })
-      await eventually(() => pipeline.hasNoLag()).finally(() => client.close())
+      try {
+        await eventually(() => pipeline.hasNoLag())
+      } finally {
+        await client.close()
+      }
       await led
       judge(await pipeline.copied(), 300)
     })
@@ -89,7 +93,12 @@ describeOnBothVersions('a silent loss', (cluster) => {
           clearInterval(gauge)
         }
       }
-      await client.lead(freshName('listener'), listen).finally(() => client.close().then(() => proxy.close()))
+      try {
+        await client.lead(freshName('listener'), listen)
+      } finally {
+        await client.close()
+        await proxy.close()
+      }
       judge(valuesOf(await committedRecords(bootstrap, topic)), 12)
     })
   })
