@@ -21,6 +21,8 @@ import { retryFaultsOf } from './retries/faults.js'
 import { violationsOfState } from './state-checkers.js'
 import { type FleetKind, FleetWorld } from './world.js'
 
+const exitsPerSeed = 3
+
 export async function runFleetSeed(seed: number, kind: FleetKind = 'fleet'): Promise<Verdict> {
   const world = new FleetWorld(seed, kind)
   const { setting, clock, counts } = world
@@ -75,8 +77,9 @@ function schedule(world: FleetWorld): readonly (() => void)[] {
     retries: retryFaultsOf(world),
   }
   const choices = byKind[world.kind].flatMap((fault) => Array.from({ length: fault.weight }, () => fault))
-  return Array.from({ length: setting.faults }, () => {
-    const fault = choices[Math.floor(random() * choices.length)]
+  const exit = faults.find(({ name }) => name === 'process killed')
+  return Array.from({ length: setting.faults + (setting.hasExits ? exitsPerSeed : 0) }, (_, index) => {
+    const fault = index < setting.faults ? choices[Math.floor(random() * choices.length)] : exit
     const drawnMs = random() < 0.5 ? random() * 1_000 : random() * 2.5 * setting.leaseMs
     const ms = Math.max(drawnMs, (fault?.leases ?? 0) * setting.leaseMs)
     let end: (() => void) | undefined
