@@ -1,7 +1,7 @@
 /** A backlog is copied in batches of up to 4 MiB, as far as the writer's limits allow. */
 import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/index.js'
-import type { ClientOptions, Leadership, ReadBatch } from '../../src/index.js'
+import type { ClientOptions, GroupBatch, Leadership } from '../../src/index.js'
 import { createTopics, group, offsetOf, write } from '../support/input-topic.js'
 import { clock, cluster, pause, until, useCluster, watchedClient } from '../support/memory.js'
 
@@ -15,9 +15,9 @@ function writeMib(partition: number, count: number): void {
   for (let part = 0; part < 4 * count; part++) write(partition, Array(16).fill(value))
 }
 
-type Handle = (term: Leadership, batch: Pick<ReadBatch, 'messages' | 'offsets'>) => Promise<unknown>
+type Handle = (term: Leadership, batch: Pick<GroupBatch, 'messages' | 'offsets'>) => Promise<unknown>
 
-const copyOf = (messages: ReadBatch['messages']) => ({
+const copyOf = (messages: GroupBatch['messages']) => ({
   topic: 'out',
   messages: messages.map(({ key, value }) => ({ key, value })),
 })
