@@ -197,6 +197,7 @@ const denialsOfState: Minimums = {
 }
 
 export const minimumsOfFleets: Minimums = {
+  'exit: its notice named a term': 50,
   ...denials,
   'fault: process stopped': 80,
   'fault: stopped at EndTxn': 30,
