@@ -57,18 +57,20 @@ test.each<[string, Stored, number | 'failed' | undefined, object]>([
   expect(triggerVerdict(rowsOf(stored), now, 'id', due)).toEqual(verdict)
 })
 
-test.each<[string, Stored, number, number]>([
-  ['no pause', {}, 30, 30],
-  ['a pause', { pause, ack: { pauseId: 'old' } }, 10, 30],
-  ['an end that no leader has seen', { pause: ended }, 10, 20],
-  ['an end that a leader has yet to acknowledge', { pause: ended, ack: { pauseId: 'older' } }, 10, 20],
-  ['an acknowledged end', { pause: ended, ack: { pauseId: 'old' } }, 30, 30],
-])('after %s, pause withdraws a request and resume keeps it', (_, stored, from, until) => {
+test.each<[string, Stored, number, [number, number]]>([
+  ['no pause', {}, 30, [30, 30]],
+  ['a pause', { pause, ack: { pauseId: 'old' } }, 10, [10, 30]],
+  ['an end that no leader has seen', { pause: ended }, 10, [10, 20]],
+  ['an end that a leader has yet to acknowledge', { pause: ended, ack: { pauseId: 'older' } }, 10, [10, 20]],
+  ['an acknowledged end', { pause: ended, ack: { pauseId: 'old' } }, 30, [10, 20]],
+])('after %s, pause withdraws a request and resume keeps it', (_, stored, from, [since, until]) => {
   const { request } = open()
   const rows = rowsOf({ ...stored, request })
   const begun = { id: 'id', pausedAt: at(from) }
   expect(pauseVerdict(rows, now, 'id', true)).toEqual(stores({ pause: begun }))
-  expect(pauseVerdict(rows, now, 'id', false)).toEqual(stores({ pause: { ...begun, resumedAt: at(until) }, request }))
+  expect(pauseVerdict(rows, now, 'id', false)).toEqual(
+    stores({ pause: { ...begun, pausedAt: at(since), resumedAt: at(until) }, request }),
+  )
 })
 
 test.each<[Stored, string]>([

@@ -1,6 +1,8 @@
 /** A replica of the service: it schedules a job that knows nothing of orders. */
 import { sleep } from '../../../../src/base/runtime.js'
-import type { DueRun, Leadership } from '../../../../src/index.js'
+import { internalsOf } from '../../../../src/client/internals.js'
+import { type DueRun, type Leadership, parseRole } from '../../../../src/index.js'
+import { lastAttemptAt, repeatIdOf } from '../../../../src/jobs/orders.js'
 import { codeOf } from '../../../support/code-of.js'
 import { role } from '../jobs/plan.js'
 import type { MemberLife } from '../member-life.js'
@@ -59,7 +61,8 @@ async function work(stage: Stage, life: MemberLife, leadership: Leadership, call
     })
     if (process.random() < (plan.onError === 'retry' ? 0.5 : 0.25)) {
       call.end = 'thrown'
-      stage.offered = { call: 'trigger', id: `repeat-${Math.floor(call.at)}`, due: call.dueAt }
+      const row = lastAttemptAt(internalsOf(life.client).services.notes.rowsOf(parseRole(role)), call.dueAt)
+      if (row !== undefined) stage.offered = { call: 'trigger', id: repeatIdOf(row), due: call.dueAt }
       throw new Error('the job has failed')
     }
   }
