@@ -109,8 +109,10 @@ export async function openTriggeredJob(reader: Reader): Promise<void> {
     errors: [{ name: 'TypeError' }, { name: 'Error', code: 'ECONNREFUSED' }],
     text: 'This run fails on purpose (ECONNREFUSED: Zürich is closed)',
   }
-  expect(await client.runs(job)).toMatchObject([{ outcome: 'failed', dueAt, triggerId: 'served', failure }])
-  expect(await client.trigger(job, { id: 'served' })).toEqual({ outcome: 'begun', id: 'served', dueAt, attempt: 1 })
+  const ended = { outcome: 'failed', dueAt, triggerId: 'served', failure }
+  expect(await client.runs(job)).toMatchObject([{ outcome: 'due', waitingId: 'waiting' }, ended])
+  const earlier = { outcome: 'begun', id: 'served', dueAt, attempt: 1, isEarlier: true }
+  expect(await client.trigger(job, { id: 'served' })).toEqual({ ...earlier, ended: expect.objectContaining(ended) })
 
   const stop = new AbortController()
   const runs: DueRun[] = []
