@@ -62,7 +62,7 @@ export function brokerListOf(text: string, refusal: (predicate: string) => Error
     const isHost = host.startsWith('[') ? isIPv6(host.slice(1, -1)) : /[\p{L}\d]/u.test(host)
     if (isHost && isKnown && Number(port) >= 1 && Number(port) <= 65_535) return `${host}:${port}`
     const hint = /::|(:[\da-f]+){7}/i.test(address) ? '; write an IPv6 address as in [::1]:9092' : ''
-    // What was taken for a remark may be the rest of a password.
+    // A password with `#` is cut as if a remark began there, so this address may be its first part.
     const shown = text.includes('@') && !address.includes('@') ? '...' : address
     throw refusal(`names ${JSON.stringify(shown)}, ${wanted}${hint}`)
   })

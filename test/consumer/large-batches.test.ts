@@ -8,7 +8,7 @@ import { clock, cluster, pause, until, useCluster, watchedClient } from '../supp
 useCluster()
 
 const mib = 1024 * 1024
-/** It is the key too. */
+/** `write` uses each value as its key too, so a record has 16 KiB. */
 const value = 'x'.repeat(8 * 1024)
 
 function writeMib(partition: number, count: number): void {

@@ -61,7 +61,7 @@ export class FleetLife {
   jumpedAt: number = Number.NEGATIVE_INFINITY
   /** Its last `start` after a crash, with the time by its own monotonic clock. */
   takeover: { readonly at: number; readonly signal: AbortSignal } | undefined
-  /** It has exited within a lease of that takeover. */
+  /** Whether the process has exited within a lease of `takeover`. */
   isBraked = false
   readonly #world: FleetWorld
   readonly #updater: Pick<Updater | Turns, 'update'>
